@@ -210,6 +210,7 @@ mod tests {
         let kinds =
             |rest| judge(&format!("n1 write 1, n1 write 2, n2 read 1, n1 read 2, {rest}")).kinds().join(" ");
         assert_eq!(kinds("n1 read 9"), "stale-read never-written");
+        assert_eq!(kinds("n1 read 4, n1 write 4"), "stale-read future-read");
         assert_eq!(kinds("n1 write 3, n1 read 2, n2 read 2"), "stale-read lost-write");
         assert_eq!(kinds("n1 write 3, n2 read 2, n1 read 3"), "stale-read");
     }
@@ -219,6 +220,17 @@ mod tests {
         let kinds = |rest| judge(&format!("n1 write 1, n1 write 2, n1 cas [1,3], {rest}")).kinds().join(" ");
         assert_eq!(kinds("n1 cas [9,4]"), "never-written");
         assert_eq!(kinds("n1 cas [9,4], n1 read 3, n2 read 3"), "never-written lost-write");
+    }
+
+    #[test]
+    fn one_loss_has_one_kind() {
+        let history = "n1 write 3, n1 write 4, n1 read 4, n1 read 3, n1 read 3, n1 read 3";
+        assert_eq!(judge(history).kinds(), ["lost-write"]);
+    }
+
+    #[test]
+    fn an_impossible_read_does_not_show_that_a_value_was_overwritten() {
+        assert_eq!(kind("n1 write 1, n1 cas [7,2] ?, n1 read 2, n1 read 1"), "not-linearizable");
     }
 
     #[test]

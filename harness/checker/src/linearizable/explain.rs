@@ -119,7 +119,8 @@ impl<'a> FailureContext<'a> {
                 );
                 (LinearizabilityFailure::DUPLICATED_WRITE, why)
             }
-            Some(Cause::Overwritten { state, anomaly, .. }) => {
+            // If only a read suggests that the state was overwritten, that may be the incorrect operation itself.
+            Some(Cause::Overwritten { state, anomaly, by_write: true, .. }) => {
                 let state = brief(state);
                 self.with_aftermath(
                     *anomaly,
@@ -204,7 +205,10 @@ impl<'a> FailureContext<'a> {
             let outcome =
                 if self.key.interval(call).complete.is_some() { "" } else { ", whose outcome is unknown" };
             let operation = self.operation(call);
-            message!(", after {}{}{outcome}", self.named(call), events(operation)).with([missed(operation)])
+            // Another order may place a concurrent operation later.
+            let is_due = operation.complete_index.is_some_and(|end| end < self.stuck().invoke_index);
+            let missed = (is_due && outcome.is_empty()).then(|| missed(operation));
+            message!(", after {}{}{outcome}", self.named(call), events(operation)).with(missed)
         });
         let setter = setter.unwrap_or_default();
         if self.diagnosis.has_all_states {

@@ -14,21 +14,21 @@ const PER_GROUP: usize = 3;
 /// Calls are selected from each combination, so that one defect cannot take all places.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Group {
-    /// Whether any call writes the observed state.
+    /// Whether a write of the observed state had begun in time.
     is_written: bool,
     is_update: bool,
 }
 
-/// Returns calls after `stuck` that observed a state which was never written, or had been overwritten, in order of invocation.
+/// Returns calls after `stuck` that observed a state which had not been written, or had been overwritten, in order of invocation.
 /// A lost write is observed by more calls than a stale state, so such states come first.
 pub(super) fn suspicious_calls<M: Model>(model: &M, history: &ObjectHistory<M>, stuck: usize) -> Vec<usize> {
     let calls = &history.calls;
-    // For each state, the event after which no write of it can take effect.
-    let mut written_by = HashMap::from([(history.init.clone(), 0)]);
+    // For each state, the first and the last event at which a write of it can take effect.
+    let mut written = HashMap::from([(history.init.clone(), (0, 0))]);
     let mut writes = Vec::new();
     for call in calls {
         let Some(state) = model.produces(&call.op) else { continue };
-        let end = written_by.entry(state).or_default();
+        let (_, end) = written.entry(state).or_insert((call.invoke, 0));
         *end = call.complete.unwrap_or(u64::MAX).max(*end);
         writes.extend(call.complete.map(|complete| (complete, call.invoke)));
     }
@@ -43,7 +43,7 @@ pub(super) fn suspicious_calls<M: Model>(model: &M, history: &ObjectHistory<M>, 
             last_write = last_write.max(Some(invoke));
         }
         let Some(state) = model.observes(&call.op).filter(|_| call.complete.is_some()) else { continue };
-        let end = written_by.get(&state).copied();
+        let end = written.get(&state).filter(|(start, _)| Some(*start) < call.complete).map(|(_, end)| *end);
         if end <= last_write {
             let group = Group { is_written: end.is_some(), is_update: !model.is_observation(&call.op) };
             let (_, Reverse(count), _) =
@@ -52,6 +52,11 @@ pub(super) fn suspicious_calls<M: Model>(model: &M, history: &ObjectHistory<M>, 
         }
     }
 
+    // The explanation of the first failure has already considered these.
+    let op = &calls[stuck].op;
+    if let Some(state) = model.observes(op) {
+        observers.remove(&(state, !model.is_observation(op)));
+    }
     let mut ranked = Vec::from_iter(observers.into_values());
     ranked.sort_unstable();
     let groups = ranked.chunk_by(|(one, ..), (other, ..)| one == other);
