@@ -31,6 +31,12 @@ impl FindingPolicy {
     /// # Errors
     /// Fails as wrong usage if the file is no baseline.
     pub fn accept_from(&mut self, path: &Path, target: &str) -> Result<Vec<String>, Error> {
+        if !path.exists() {
+            let path = path.display();
+            return Err(Error::usage(format!(
+                "{path}: expected a baseline, found no such file; create one with --accept REASON"
+            )));
+        }
         let baseline = Baseline::read(path).map_err(Error::usage_from)?;
         // The targets of a gate are relative to its campaign.
         let file = if baseline.campaign.is_empty() { path } else { &path.with_file_name(&baseline.campaign) };
@@ -39,7 +45,8 @@ impl FindingPolicy {
         for (name, cell) in baseline.cells.into_iter().filter(|(_, cell)| !cell.known.is_empty()) {
             match cell.settings.get(TARGET) {
                 Some(other) if identity(&file.with_file_name(other), other) != own => {
-                    notices.push(format!("the findings accepted for {other} do not apply to {target}"));
+                    let other = identity(&file.with_file_name(other), other);
+                    notices.push(format!("the findings accepted for {} do not apply to {target}", other.display()));
                     continue;
                 }
                 Some(_) => {}
@@ -75,9 +82,14 @@ impl FindingPolicy {
     }
 }
 
-/// The file of a target, or else its built-in name.
+/// The file of a target, or else its built-in name. A link to a file is another target, because its nodes run in its own directory.
 fn identity(file: &Path, name: &str) -> PathBuf {
-    file.canonicalize().ok().filter(|file| file.is_file()).unwrap_or_else(|| name.into())
+    let resolved = || Some(directory_of(file).ok()?.join(file.file_name()?));
+    resolved().filter(|file| file.is_file()).unwrap_or_else(|| name.into())
+}
+
+fn directory_of(file: &Path) -> std::io::Result<PathBuf> {
+    std::path::absolute(file)?.with_file_name("").canonicalize()
 }
 
 /// Marks the accepted violations in the verdict of a run, so that its report and its reruns are about a new one.
@@ -135,6 +147,8 @@ impl FindingGroup {
 /// A baseline to which a search adds its findings.
 pub struct AcceptedFindings {
     path: PathBuf,
+    /// The directory of that file, to which its targets are relative.
+    directory: PathBuf,
     baseline: Baseline,
     reason: String,
 }
@@ -143,7 +157,7 @@ impl AcceptedFindings {
     /// Reads a baseline, or starts a new one if the file does not exist.
     ///
     /// # Errors
-    /// Fails as wrong usage if the reason is empty, or if the file is not the baseline of a search.
+    /// Fails as wrong usage if the reason is empty, if the directory is missing, or if the file is not the baseline of a search.
     pub fn open(path: &Path, reason: &str) -> Result<Self, Error> {
         if reason.trim().is_empty() {
             return Err(Error::usage("--accept: expected a reason, such as the number of a ticket"));
@@ -158,7 +172,10 @@ impl AcceptedFindings {
                 "{path} is the baseline of a gate; change it with `gate --update --accept`"
             )));
         }
-        Ok(Self { path: path.to_owned(), baseline, reason: reason.to_owned() })
+        let directory = directory_of(path).map_err(|why| {
+            Error::usage(format!("--baseline: cannot open the directory of {}: {why}", path.display()))
+        })?;
+        Ok(Self { path: path.to_owned(), directory, baseline, reason: reason.to_owned() })
     }
 
     /// Adds the findings of a search of `target`, and writes the file.
@@ -166,9 +183,8 @@ impl AcceptedFindings {
     /// # Errors
     /// Fails if the file cannot be written.
     pub fn store(mut self, target: &str, groups: &[FindingGroup]) -> Result<(), Error> {
-        let directory = std::path::absolute(&self.path)?.with_file_name("").canonicalize()?;
         let file = identity(Path::new(target), target);
-        let relative = pathdiff::diff_paths(&file, directory).unwrap_or(file).display().to_string();
+        let relative = pathdiff::diff_paths(&file, &self.directory).unwrap_or(file).display().to_string();
         let cell = self.baseline.cells.entry(format!("search {relative}")).or_default();
         cell.settings.insert(TARGET.to_owned(), relative);
 
@@ -224,6 +240,15 @@ mod tests {
     fn an_accepted_finding_belongs_to_its_target() {
         assert!(new_kinds("kv.toml", "lost-write", &["lost-write"]).is_empty());
         assert_eq!(new_kinds("other.toml", "lost-write", &["lost-write"]), ["lost-write"]);
+    }
+
+    #[test]
+    fn a_link_in_another_directory_is_another_target() {
+        let [own, other] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        let [file, link] = [&own, &other].map(|directory| directory.path().join("kv.toml"));
+        std::fs::write(&file, "").unwrap();
+        std::os::unix::fs::symlink(&file, &link).unwrap();
+        assert_ne!(identity(&file, "kv.toml"), identity(&link, "kv.toml"));
     }
 
     #[test]
