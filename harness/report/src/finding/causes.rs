@@ -71,7 +71,7 @@ impl<'a> Explanation<'a> {
 
     fn all_faults(&self) -> SuspectFaults<'a> {
         let nodes = self.loaded.nodes().len() as u16;
-        SuspectFaults { windows: &self.loaded.windows, records: &self.loaded.faults, nodes }
+        SuspectFaults { windows: &self.loaded.recorded_windows, records: &self.loaded.faults, nodes }
     }
 
     /// `n2 was killed after rename(log.tmp, log), before fsync(.)`. `None` unless a node reached a crash point.
@@ -99,7 +99,7 @@ impl<'a> Explanation<'a> {
         let needed = &self.experiment().filter(|experiment| experiment.is_conclusive())?.faults;
         Some(
             self.loaded
-                .windows
+                .recorded_windows
                 .iter()
                 .filter(|window| needed.iter().any(|cause| cause.fault == window.fault))
                 .collect(),
@@ -230,13 +230,13 @@ impl<'a> Explanation<'a> {
                 self.clause(last)
             );
         }
-        match self.loaded.windows.iter().find(|fault| fault.start_ns > self.end_ns) {
+        match self.loaded.recorded_windows.iter().find(|fault| fault.start_ns > self.end_ns) {
             Some(first) => format!(
                 "None up to that point. The first was injected at {}: {}.",
                 self.loaded.moment(first.start_ns),
                 self.clause(first)
             ),
-            None if self.loaded.windows.is_empty() => "None: no fault was injected.".to_owned(),
+            None if self.loaded.recorded_windows.is_empty() => "None: no fault was injected.".to_owned(),
             None => "None identified: no fault was shown to have an effect.".to_owned(),
         }
     }
