@@ -29,7 +29,9 @@ pub(super) fn section(summary: &Summary, labels: &CellLabels) -> Markup {
                 }
             }
             (squares::legend())
-            p.note { "Simulated runs are stored only if they are invalid or unknown, up to 20 per cell." }
+            @if summary.cells.iter().any(|cell| cell.cell.plan.is_simulated()) {
+                p.note { "Simulated runs are stored only if they are invalid or unknown, up to 20 per cell." }
+            }
         }
     }
 }

@@ -64,7 +64,7 @@ fn against_first(row: &MetricRow, side: usize) -> Markup {
             @if matches!(difference.decision, SignificanceResult::Higher | SignificanceResult::Lower) { " per seed, on average" }
             br;
             @if let Some(interval) = difference.interval {
-                span.span { " (" (difference.text(row.unit, interval.low)) " to " (difference.text(row.unit, interval.high)) ")" }
+                span.span { " (mean per seed: " (difference.text(row.unit, interval.low)) " to " (difference.text(row.unit, interval.high)) ")" }
             }
             @if let Some(p) = difference.p_value {
                 span.span { @if p < 0.001 { " p < 0.001" } @else { " p = " (format!("{p:.3}")) } }

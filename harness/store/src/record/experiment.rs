@@ -173,6 +173,13 @@ impl fmt::Display for ShrinkExperiment {
                 write!(f, ". Not counted: {} with an unknown verdict or another finding.", many(more, "run"))?
             }
         }
+        let lacks_runs =
+            |fault: &FaultAblation| fault.without.failed == 0 && !self.repeats.exceeds(fault.without);
+        if self.repeats.failed > 0 && self.faults.iter().any(lacks_runs) {
+            f.write_str(
+                " There were too few runs without a fault to rule out chance; `shrink` continues them.",
+            )?;
+        }
         match self.native {
             None => Ok(()),
             Some(ReproductionCounts { failed: 0, passed: 0, .. }) => {
@@ -262,6 +269,7 @@ mod tests {
             sentence(of_ten(9), &[of_ten(0), of_ten(8)])
                 .starts_with("Not shown by experiment: this test fails 9 of 10 times with these 2")
         );
+        assert!(sentence(of_ten(10), &[ReproductionCounts::default()]).contains("too few runs without"));
         assert!(sentence(of_ten(0), &[]).ends_with("did not recur in 10 runs of the same test."));
         let unknown = ReproductionCounts { undecided: 10, ..ReproductionCounts::default() };
         assert!(sentence(of_ten(9), &[unknown]).starts_with(

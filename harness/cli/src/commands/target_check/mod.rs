@@ -103,7 +103,10 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, load: &LoadArgs, hosts: &Host
         timing::CalibrationCheck::Problem(verdict) => return Ok(Some(verdict)),
     }
     let faults: Vec<_> = target.info().faults.iter().map(|kind| kind.name()).collect();
-    line("faults", faults.join(", "));
+    line(
+        "faults",
+        format!("{} can be injected; `search --dry-run` lists the ones that are", faults.join(", ")),
+    );
     line("workloads", catalog.workloads_for(system.info()));
     line("next", format!("{} run {}", catalog.program(), plan.target_words()));
     Ok(None)

@@ -77,8 +77,7 @@ pub(super) fn print(catalog: &Catalog, test: &RealTest) -> Result<CalibrationChe
         );
         return Ok(CalibrationCheck::Problem(Verdict::Unknown));
     }
-    line("timing", "add these lines to the target file to skip calibration in future tests:");
-    line("", "[defaults]");
+    line("timing", "to skip calibration in future tests, add these lines to the target file's [defaults]:");
     for text in lines(&calibration.run.timing) {
         line("", text);
     }

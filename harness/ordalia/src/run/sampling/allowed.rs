@@ -131,7 +131,7 @@ impl<'a> ToleratedFaults<'a> {
             },
             FaultKind::PowerLoss if is_described => "the target file does not set durable = true",
             FaultKind::Disk if is_described => {
-                "slow, full and corrupted disks are opt-in; enable them with `add` in [faults], or with a [disk] table"
+                "lasting faults, such as slow, full and corrupted disks, are opt-in; enable them with `add` in [faults], or with a [disk] table"
             }
             _ if is_described => "opt-in; enable with `add` in the target file's [faults] table",
             _ => "injected only if listed in --faults",
