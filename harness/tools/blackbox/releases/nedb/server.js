@@ -1,6 +1,11 @@
 // A key-value service on NeDB. Arguments: ADDRESS DATA
 
-const { promisify } = require("util");
+const util = require("util");
+
+// Both releases call these functions, which Node.js has removed.
+util.isDate = util.types.isDate;
+util.isRegExp = util.types.isRegExp;
+
 const Datastore = require("nedb");
 const { serve } = require("../support/http_store");
 
@@ -9,7 +14,7 @@ const database = new Datastore({ filename: `${data}/kv.db` });
 
 // Calls a method of the database that takes a callback, and returns a promise.
 function call(method, ...values) {
-  return promisify(database[method]).apply(database, values);
+  return util.promisify(database[method]).apply(database, values);
 }
 
 async function main() {
