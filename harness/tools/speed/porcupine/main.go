@@ -93,7 +93,7 @@ func fail(why interface{}) {
 
 func main() {
 	if len(os.Args) == 2 && os.Args[1] == "--version" {
-		fmt.Println("1.3.0, built with", runtime.Version())
+		fmt.Println("1.3.1, built with", runtime.Version())
 		return
 	}
 	if len(os.Args) != 3 {
