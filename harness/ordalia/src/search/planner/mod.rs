@@ -166,11 +166,15 @@ impl Planner<'_> {
 
     /// Whether a tolerated fault has never taken effect, and is still worth an early attempt.
     fn is_untested(&self, fault: &String) -> bool {
+        // A fault that only joins others may never get its turn, so late in the budget only the tests that it has led count.
+        let is_late = self.limits.elapsed >= self.limits.remaining;
+        let has_tried = |choice: &TestChoice| match is_late {
+            true => self.lead_of(choice).is_some_and(|lead| lead.faults.contains(fault)),
+            false => choice.faults.contains(fault),
+        };
         // A test that was replaced has none of its faults, but it must count, or it would be chosen again and again.
         self.space.faults.contains(fault)
-            && self.is_due(&Goal::Fault(fault.clone()), |choice| {
-                choice.faults.contains(fault) || choice.is_replaced
-            })
+            && self.is_due(&Goal::Fault(fault.clone()), |choice| has_tried(choice) || choice.is_replaced)
     }
 
     /// Whether a goal is open, no running test aims at it, and few have missed it.

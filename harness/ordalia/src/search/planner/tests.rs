@@ -264,6 +264,22 @@ fn a_fault_without_an_effect_is_tried_again_at_once_but_does_not_take_over() {
 }
 
 #[test]
+fn a_fault_that_has_missed_in_the_company_of_others_leads_a_test_late_in_the_budget() {
+    let mut tests = search(6, limits, miss_clock);
+    tests.retain(|tested| tested.choice.lead != "clock");
+    let company = tests.iter().find(|tested| tested.choice.faults.contains(&"clock".to_owned())).unwrap();
+    tests.push(company.clone());
+    let late = || Limits { elapsed: Duration::from_secs(3_600), ..limits() };
+    let mut leads = Vec::new();
+    for _ in 0..3 {
+        let choice = next(&space(), &tests, &[], late());
+        leads.push(choice.lead == "clock");
+        tests.push(miss_clock(choice));
+    }
+    assert_eq!(leads, [true, true, false]);
+}
+
+#[test]
 fn the_second_episodes_have_the_untested_faults_although_their_lead_has_many() {
     let kind = space().leads.all[2].clone();
     let lead = |name: &str, faults| Lead { name: name.to_owned(), faults: names(faults), ..kind.clone() };
