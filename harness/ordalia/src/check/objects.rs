@@ -362,7 +362,7 @@ impl<'a> Checks<'a> {
         let hints = if judgement.valid == Verdict::Invalid && !any_initial::is_asked(check) && is_built_in {
             let alternative =
                 self.guessed_from.and_then(|catalog| alternatives::hint(catalog, model, history, initial));
-            hints::for_model(history, model, initial, &judgement).into_iter().chain(alternative).collect()
+            hints::for_model(history, model, initial, judgement).into_iter().chain(alternative).collect()
         } else {
             Vec::new()
         };
