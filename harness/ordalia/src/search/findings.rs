@@ -13,7 +13,7 @@ use serde::Serialize;
 use super::SearchTestResult;
 use crate::Error;
 
-/// The setting in which a cell of a baseline names its target.
+/// The key of the target among a baseline cell's settings.
 const TARGET: &str = "target";
 
 /// What a search does about violations.
