@@ -11,6 +11,9 @@ pub const READ_ONLY_TXN: &str = "read-only txn";
 /// The [probe type](probe_kind) for transactions that read, and also write several keys.
 pub const MULTI_KEY_TXN: &str = "multi-key read-write txn";
 
+/// The [probe type](probe_kind) for the other writing transactions that have at least four steps.
+pub const LONG_TXN: &str = "long writing txn";
+
 /// Returns whether a micro-operation is a single-key read or a predicate read.
 pub fn is_read_step(step: &Value) -> bool {
     step[0] == "r" || step[0] == "rp"
@@ -39,7 +42,7 @@ pub fn operation_kind<'a>(f: &'a str, input: &Value) -> &'a str {
 }
 
 /// Returns the type of an operation in the liveness probe. It is the [`operation_kind`], except that the most
-/// demanding transactions have a type of their own. Under load, contention may abort nearly all of them, so
+/// demanding transactions have types of their own. Under load, contention may abort nearly all of them, so
 /// only the probe can show that the system still commits them.
 pub fn probe_kind<'a>(f: &'a str, input: &Value) -> &'a str {
     let kind = operation_kind(f, input);
@@ -47,7 +50,10 @@ pub fn probe_kind<'a>(f: &'a str, input: &Value) -> &'a str {
 
     let mut written = steps.iter().filter(|step| !is_read_step(step)).map(|step| &step[1]);
     let writes_several_keys = written.next().is_some_and(|first| written.any(|key| key != first));
-    if writes_several_keys && steps.iter().any(is_read_step) { MULTI_KEY_TXN } else { kind }
+    if writes_several_keys && steps.iter().any(is_read_step) {
+        return MULTI_KEY_TXN;
+    }
+    if steps.len() > 3 { LONG_TXN } else { kind }
 }
 
 /// Returns whether an operation is a read, a scan or a read-only transaction, and is therefore safe to retry.
@@ -88,13 +94,14 @@ mod tests {
     }
 
     #[test]
-    fn the_probe_distinguishes_transactions_that_read_and_write_several_keys() {
+    fn the_probe_distinguishes_demanding_transactions() {
         let transactions = [
             json!([["r", 0, null], ["w", 0, 1], ["w", 1, 1]]),
             json!([["r", 1, null], ["w", 0, 1], ["w", 0, 2]]),
             json!([["w", 0, 1], ["w", 1, 1]]),
+            json!([["r", 0, null], ["r", 1, null], ["r", 2, null], ["w", 0, 1]]),
         ];
         let kinds = transactions.each_ref().map(|steps| probe_kind("txn", steps));
-        assert_eq!(kinds, [MULTI_KEY_TXN, WRITING_TXN, WRITING_TXN]);
+        assert_eq!(kinds, [MULTI_KEY_TXN, WRITING_TXN, WRITING_TXN, LONG_TXN]);
     }
 }

@@ -51,8 +51,8 @@ pub use finding::{
 pub use history::{CheckerScope, History, HistoryView, clients};
 pub use judgement::Judgement;
 pub use kind::{
-    MULTI_KEY_TXN, READ_ONLY_TXN, WRITING_TXN, is_read_step, objects_read, objects_shown, only_reads,
-    operation_kind, probe_kind, rows_read,
+    LONG_TXN, MULTI_KEY_TXN, READ_ONLY_TXN, WRITING_TXN, is_read_step, objects_read, objects_shown,
+    only_reads, operation_kind, probe_kind, rows_read,
 };
 pub use lattice::Verdict;
 pub use linearizability::LinearizabilityChecker;

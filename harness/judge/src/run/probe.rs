@@ -10,8 +10,8 @@ use ordalia_history::verdict::details::Details;
 use ordalia_history::verdict::text::{many, quoted_error};
 use ordalia_history::verdict::wording::{at, describe, listed, node, span};
 use ordalia_history::verdict::{
-    Judgement, LivenessProbeOutcomes, LivenessProbeResults, MULTI_KEY_TXN, Message, NodeLivenessResults,
-    OperationSource, TestVerdict, Verdict, WRITING_TXN, message, probe_kind,
+    Judgement, LONG_TXN, LivenessProbeOutcomes, LivenessProbeResults, MULTI_KEY_TXN, Message,
+    NodeLivenessResults, OperationSource, TestVerdict, Verdict, WRITING_TXN, message, probe_kind,
 };
 use ordalia_history::{Operation, Outcome};
 use ordalia_store::record::RunInfo;
@@ -57,9 +57,9 @@ pub(super) fn judge_probe(
     let failing: Vec<&str> = probe.failing_kinds().collect();
     let (mut proven, untried): (Vec<&str>, Vec<&str>) =
         failing.iter().partition(|kind| probe.attempts_of(kind).always_failed());
-    // If even simple transactions fail, a finding about multi-key transactions adds nothing.
+    // If even simple transactions fail, a finding about demanding ones adds nothing.
     if proven.contains(&WRITING_TXN) {
-        proven.retain(|kind| *kind != MULTI_KEY_TXN);
+        proven.retain(|kind| ![MULTI_KEY_TXN, LONG_TXN].contains(kind));
     }
     for kind in proven {
         judge_kind(kind, probe, history, judgement);

@@ -39,6 +39,8 @@ def answer(node, body):
     writes = any(step[0] != "r" for step in body["txn"])
     is_long = len(body["txn"]) > 1
     aborts_long = defect == "aborts-long" or defect == "aborts-long-after-restart" and restarted
+    if writes and defect == "aborts-four-steps-after-restart" and restarted and len(body["txn"]) > 3:
+        return {"type": "error", "code": 30, "text": "conflict"}
     if writes and (defect == "aborts" or aborts_long and is_long or defect == "read-only-after-restart" and restarted):
         return {"type": "error", "code": 30, "text": "conflict"}
     return transact(body["txn"])

@@ -96,6 +96,14 @@ fn a_cluster_that_commits_only_simple_transactions_after_a_restart_has_not_recov
 
 #[needs("python3")]
 #[test]
+fn a_cluster_that_commits_only_short_transactions_after_a_restart_has_not_recovered() {
+    let flags = "-w txn-list-append --schedule kill.json";
+    let text = "Long writing txn operations no longer succeed";
+    run(&directory(ALL), "aborts-four-steps-after-restart", flags, 1, text);
+}
+
+#[needs("python3")]
+#[test]
 fn nodes_that_never_serve_again_are_named() {
     for defect in ["hangs-after-restart", "refuses-after-restart"] {
         let flags = "-w txn-list-append --schedule kill.json --client-timeout 1s";
