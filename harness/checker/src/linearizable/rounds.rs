@@ -8,7 +8,7 @@
 
 use super::{BudgetLimit, BudgetTracker, LinearizationResult, SearchStopPosition, StepBudget, StepCounter};
 
-/// The steps of the depth-first search in the first round. The others get four times as many, because it is the last resort.
+/// The smallest share of steps in the first round.
 const FIRST: StepBudget = StepBudget { steps: 1 << 13, steps_per_call: 32 };
 
 /// Each round has this many times the steps of the one before. A search starts again in each round, so that a key
@@ -32,6 +32,10 @@ pub struct ResumableSearchState {
     ended: u32,
     /// For each search, the limit at which it last stopped.
     stopped: [Option<BudgetLimit>; 4],
+    /// For each search, the multiple of [`FIRST`] that it had then.
+    spent: [u64; 4],
+    /// For each depth-first search, whether it then came no further than an earlier one.
+    is_behind: [bool; 4],
     /// How often an algorithm has run out of memory.
     shortages: u32,
     /// How often the horizon of crashed calls has been too short for a legal order.
@@ -49,15 +53,25 @@ impl ResumableSearchState {
 
     /// The steps that a search has in this round.
     pub(super) fn allowance(&self, turn: Turn) -> StepBudget {
-        let is_depth_first = matches!(turn, Turn::DepthFirst | Turn::Recent);
-        let share = if is_depth_first && !self.is_first() { 1 } else { 4 };
-        FIRST.times(GROWTH.saturating_pow(self.ended)).times(share)
+        FIRST.times(self.multiple(turn))
     }
 
-    /// The effort of a search in this round. `None` if it has stopped for a reason that more steps do not remove.
+    /// The depth-first searches are poor at refuting a history, so they have a large share only while they get ahead.
+    fn multiple(&self, turn: Turn) -> u64 {
+        let share = match turn {
+            _ if self.is_behind[turn as usize] => 1,
+            Turn::Recent => 16,
+            _ => 4,
+        };
+        GROWTH.saturating_pow(self.ended).saturating_mul(share)
+    }
+
+    /// The effort of a search in this round. `None` if it has stopped for a reason that more steps do not remove, or has had
+    /// as many steps before.
     pub(super) fn begin<'a>(&self, turn: Turn, tracker: &'a BudgetTracker) -> Option<StepCounter<'a>> {
         let has_time = !self.stopped.iter().flatten().any(|limit| limit.ends_check());
-        let may_go_on = matches!(self.stopped[turn as usize], None | Some(BudgetLimit::Steps(_)));
+        let may_go_on = matches!(self.stopped[turn as usize], None | Some(BudgetLimit::Steps(_)))
+            && (!self.is_behind[turn as usize] || self.multiple(turn) > self.spent[turn as usize]);
         (has_time && may_go_on).then(|| StepCounter::after(self.placed as u64, tracker, self.allowance(turn)))
     }
 
@@ -71,6 +85,9 @@ impl ResumableSearchState {
     ) {
         self.note(limit);
         self.stopped[turn as usize] = Some(limit);
+        self.spent[turn as usize] = self.multiple(turn);
+        self.is_behind[turn as usize] =
+            matches!(turn, Turn::DepthFirst | Turn::Recent) && steps.placed() <= self.placed;
         self.placed = self.placed.max(steps.placed());
         self.at = self.at.into_iter().chain(at).max_by_key(|at| at.event);
     }

@@ -18,7 +18,8 @@
 //!
 //! Most crashed calls take effect soon or never. So a second form of the search has a *horizon*: it forgets a crashed call some
 //! time after its invocation. A dead end then costs the subsets of a few crashed calls, and not of all. That form can find an
-//! order, but it cannot prove that there is none.
+//! order, but it cannot prove that there is none. It tries crashed calls first, and also where they have no effect, because that
+//! leaves the fewest for the next dead end.
 //!
 //! Not included: dominance between configurations, and the frontier search, whose cost is linear in the
 //! length of the history.
@@ -118,7 +119,7 @@ enum Kind {
 /// Where to look for the next choice.
 #[derive(Clone, Copy)]
 enum Cursor {
-    /// Looks from this entry of the timeline on, and then among the crashed calls.
+    /// Looks from this entry of the timeline on.
     Entry(u32),
     /// Looks from this class of crashed calls on.
     Class(usize),
@@ -171,6 +172,8 @@ struct Search<'a, M: Model> {
     cache: ConfigurationCache<'a, M::State>,
     /// The number of pending calls when the frontier was last found. A choice looks at each of them.
     concurrent: usize,
+    /// Whether crashed calls are tried first, and even if nothing shows their effect.
+    is_eager: bool,
 }
 
 impl<'a, M: Model> Search<'a, M> {
@@ -230,6 +233,7 @@ impl<'a, M: Model> Search<'a, M> {
             },
             cache,
             concurrent: 0,
+            is_eager: horizon.is_some(),
         })
     }
 
@@ -250,7 +254,9 @@ impl<'a, M: Model> Search<'a, M> {
 
             // Find the first call that can be placed here. If this configuration was visited before, it has already failed, so
             // it is a dead end. A configuration without a choice need not be stored.
-            let mut choice = self.next_choice(Cursor::Entry(self.timeline.after(ENDS)));
+            let first =
+                if self.is_eager { Cursor::Class(0) } else { Cursor::Entry(self.timeline.after(ENDS)) };
+            let mut choice = self.next_choice(first);
             if choice.is_some() && !self.remember()? {
                 choice = None;
             }
@@ -303,17 +309,22 @@ impl<'a, M: Model> Search<'a, M> {
         self.model.step(before, op).as_ref() == Some(after)
     }
 
-    /// Returns the first call from `cursor` on that can be placed. Completed calls are tried before crashed calls.
+    /// Returns the first call from `cursor` on that can be placed.
     fn next_choice(&self, cursor: Cursor) -> Option<Choice<M::State>> {
-        let first_class = match cursor {
-            Cursor::Class(class) => class,
-            Cursor::Entry(entry) => match self.next_completed(entry) {
-                Some(choice) => return Some(choice),
-                None => 0,
-            },
-        };
+        match cursor {
+            Cursor::Class(class) if self.is_eager => {
+                self.next_crashed(class).or_else(|| self.next_completed(self.timeline.after(ENDS)))
+            }
+            Cursor::Class(class) => self.next_crashed(class),
+            Cursor::Entry(entry) if self.is_eager => self.next_completed(entry),
+            Cursor::Entry(entry) => self.next_completed(entry).or_else(|| self.next_crashed(0)),
+        }
+    }
+
+    /// Returns the first crashed call that is worth placing, starting at the class `first`.
+    fn next_crashed(&self, first: usize) -> Option<Choice<M::State>> {
         let classes = self.crashed.classes(self.frontier);
-        (first_class.max(classes.start)..classes.end).find_map(|class| self.try_crashed(class))
+        (first.max(classes.start)..classes.end).find_map(|class| self.try_crashed(class))
     }
 
     /// Returns the first completed call that can be placed, starting at the entry `at` of the timeline.
@@ -336,7 +347,7 @@ impl<'a, M: Model> Search<'a, M> {
 
         // A crashed call that does not change the state can be left out.
         let after = self.affected_step(call)?;
-        if after == self.state {
+        if after == self.state && !self.is_eager {
             return None;
         }
 
@@ -382,7 +393,7 @@ impl<'a, M: Model> Search<'a, M> {
             }
             Kind::Crashed { class } => {
                 self.crashed.take(class);
-                self.unobserved = Some(state_before.clone());
+                self.unobserved = (!self.is_eager).then(|| state_before.clone());
             }
         }
         self.order.push(Frame {
