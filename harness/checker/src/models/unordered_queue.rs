@@ -12,7 +12,8 @@ use super::words::brief;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{
-    DecisionProcedure, Linearizable, UnorderedQueueDecisionProcedure, ValueId, ValueInterner,
+    BudgetLimit, DecisionProcedure, Linearizable, MemoryReservation, ObjectHistory, SearchHeuristic,
+    UnorderedQueueDecisionProcedure, ValueId, ValueInterner, guides,
 };
 
 /// The entry of the model `unordered-queue` in the list of models.
@@ -118,5 +119,12 @@ impl QueueDiscipline for UnorderedDiscipline {
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<UnorderedQueue>>> {
         vec![Box::new(UnorderedQueueDecisionProcedure)]
+    }
+
+    fn guide(
+        history: &ObjectHistory<UnorderedQueue>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn SearchHeuristic>, BudgetLimit> {
+        guides::bag_guide(history, reservation)
     }
 }

@@ -152,6 +152,16 @@ fn queues_agree_with_brute_force_and_are_all_decided() {
 }
 
 #[test]
+fn the_greedy_orders_of_unordered_queues_are_legal() {
+    const BAG: Maker = || Box::new(Line::new(End::Anywhere));
+    let filled =
+        compare_random(&UnorderedQueue::new(vec![json!(1), json!(1)]), || with(BAG(), "enqueue", &[1, 1]));
+    for tally in [compare_random(&UnorderedQueue::new(Vec::new()), BAG), filled] {
+        assert!(tally.legal > 300 && tally.ordered * 100 >= tally.legal * 98, "{tally:?}");
+    }
+}
+
+#[test]
 fn the_bounds_of_counters_agree_with_brute_force() {
     let tally = compare_random(&Counter::new(0), || Box::<crate::support::objects::Tally>::default());
     assert!(tally.illegal > 100 && tally.contradicted * 4 >= tally.illegal * 3, "{tally:?}");
@@ -198,6 +208,12 @@ fn a_stack_with_crashed_pops_needs_no_search() {
 fn an_unordered_queue_with_crashed_takes_needs_no_search() {
     let make: Maker = || Box::new(Line::new(End::Anywhere));
     assert_eq!(decider_of_legal(&UnorderedQueue::new(Vec::new()), make, 30, UNIQUE), "bag");
+}
+
+#[test]
+fn an_unordered_queue_with_repeated_values_is_ordered_greedily() {
+    let make: Maker = || Box::new(Line::new(End::Anywhere));
+    assert_eq!(decider_of_legal(&UnorderedQueue::new(Vec::new()), make, 30, 5), "guided");
 }
 
 #[test]

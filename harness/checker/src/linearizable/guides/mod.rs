@@ -4,6 +4,7 @@
 //! But most violations break a condition that one pass can check, and most legal histories have an order that a greedy
 //! search finds, if it knows what the calls need.
 
+mod bag;
 mod cells;
 mod counter;
 mod kv;
@@ -11,6 +12,7 @@ mod multi_register;
 mod ordered_map;
 mod queue;
 
+pub(crate) use bag::bag_guide;
 pub(crate) use cells::{register_guide, set_guide};
 pub(crate) use counter::counter_guide;
 pub(crate) use kv::{kv_guide, observed_strings};
