@@ -301,7 +301,10 @@ fn text(searched: &SearchSummary) -> String {
             lines.push(format!("unknown     seed {}: {why}{run}", tested.seed));
         }
         for name in &searched.not_awaited {
-            lines.push(format!("note        no fault waited for the {} trigger", one_line(name)));
+            lines.push(format!(
+                "note        no fault waited for the {} trigger; use a longer --budget",
+                one_line(name)
+            ));
         }
     }
     lines.extend(searched.accepted.iter().map(|group| describe_group("accepted", group)));

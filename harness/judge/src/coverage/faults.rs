@@ -228,7 +228,9 @@ impl<'a> EffectiveFaults<'a> {
                  --time-limit"
                 .to_owned();
         };
-        let change = if self.run.schedule.seed.is_some() {
+        let change = if self.run.schedule.seed.is_some() && timed.target_trigger().is_some() {
+            "check that its trigger can fire, use a longer --time-limit, or omit it from --faults"
+        } else if self.run.schedule.seed.is_some() {
             "use a longer --time-limit, or omit it from --faults"
         } else if timed.fault.kind() == ordalia_nemesis::FaultKind::Crash {
             "its nodes did not reach the crash point, so choose another `point` or a longer `for`"

@@ -33,10 +33,11 @@ impl PowerLoss {
 
     /// Describes the lost data and directory entries, and the missing sync for each. Empty if nothing was lost.
     pub fn describe(&self) -> Vec<String> {
-        let LostData { names, largest, ranges, entries, .. } = &self.lost;
+        let LostData { names, largest, ranges, entries, torn, .. } = &self.lost;
         let mut files = Vec::from_iter(largest);
         files.sort_by_key(|(_, bytes)| std::cmp::Reverse(**bytes));
 
+        let tears = if *torn > 0 { ", and the power loss tore writes" } else { "" };
         let mut clauses = Vec::new();
         for (path, bytes) in files.into_iter().take(MAX_NAMED) {
             let range = ranges
@@ -44,7 +45,10 @@ impl PowerLoss {
                 .map(|range| format!(" between offsets {} and {}", count(range.start), count(range.end)));
             let bytes = many(*bytes, "byte");
             let path = shorten(path, MAX_PATH);
-            clauses.push(format!("{bytes} of {path}{} (the file was not synced)", range.unwrap_or_default()));
+            clauses.push(format!(
+                "{bytes} of {path}{} (the file was not synced{tears})",
+                range.unwrap_or_default()
+            ));
         }
         for (path, change) in entries.iter().take(MAX_NAMED) {
             let directory = Path::new(path).parent().filter(|parent| !parent.as_os_str().is_empty());
@@ -83,6 +87,15 @@ mod tests {
         assert_eq!(
             describe(&lost),
             ["40 bytes of wal between offsets 100 and 140 (the file was not synced)"]
+        );
+    }
+
+    #[test]
+    fn torn_writes_are_mentioned() {
+        let lost = json!({"bytes": 40, "largest": {"wal": 40}, "torn": 1});
+        assert_eq!(
+            describe(&lost),
+            ["40 bytes of wal (the file was not synced, and the power loss tore writes)"]
         );
     }
 

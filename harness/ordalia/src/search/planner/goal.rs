@@ -105,6 +105,7 @@ impl fmt::Display for Goal {
             Self::Impossible(name, _) => write!(f, "{name} faults, which the target file lists"),
             Self::Fault(name) => write!(f, "{name} faults"),
             Self::Lead(name) if name == "none" => write!(f, "a test without faults"),
+            Self::Lead(name) if name == "disk:*" => write!(f, "a test of transient disk errors"),
             Self::Lead(name) => write!(f, "a test of {name}"),
         }
     }
