@@ -86,6 +86,7 @@ fn the_load_continues_without_its_pauses_until_each_node_has_served_each_kind() 
     assert_eq!(Vec::from_iter(&probed.kinds), ["read", "write"]);
     assert_eq!((confirmed(&probed), values), (vec![true; 3], (3..9).map(Value::from).collect()));
     assert!(probed.took_ns < SECOND);
+    assert_eq!(probed.operations(), 6);
 }
 
 #[test]

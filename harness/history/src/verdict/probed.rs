@@ -97,6 +97,11 @@ impl LivenessProbeResults {
         LivenessProbeOutcomes::sum(self.nodes.iter().filter_map(|node| node.attempts.get(kind)))
     }
 
+    /// Returns the number of operations that the probe has sent.
+    pub fn operations(&self) -> u64 {
+        self.nodes.iter().map(NodeLivenessResults::total).map(|total| total.ok + total.failed()).sum()
+    }
+
     /// Returns the required operation types that did not succeed on any node.
     pub fn failing_kinds(&self) -> impl Iterator<Item = &str> {
         self.kinds.iter().map(String::as_str).filter(|kind| !self.nodes.iter().any(|node| node.served(kind)))

@@ -23,7 +23,7 @@ use futures_util::FutureExt;
 use ordalia_driver::Driver;
 use ordalia_generator::{ClientRouting, Interpreter, Workload};
 use ordalia_history::verdict::text::many;
-use ordalia_history::verdict::{FinalReadResults, NodeFinalReads};
+use ordalia_history::verdict::{FinalReadResults, LivenessProbeResults, NodeFinalReads};
 use ordalia_judge::LIVENESS;
 use ordalia_nemesis::Schedule;
 use ordalia_node::Body;
@@ -408,7 +408,9 @@ impl Test<'_> {
         self.record_exits(world, &recorder).await;
 
         if outcome.is_ok() && self.may_keep(world) {
-            self.key_limit = self.workload.key_limit(self.invoked);
+            // The probe has continued the load, and so may have used further keys.
+            let probed = self.info.probe.as_ref().map_or(0, LivenessProbeResults::operations);
+            self.key_limit = self.workload.key_limit(self.invoked + probed);
         }
         if self.key_limit.is_none() {
             self.observer.phase(if self.is_adopted() {
