@@ -30,7 +30,8 @@ const PHRASES: [&str; 9] = [
 const LIMITS: [&str; 4] = ["quota", "storage limit", "size limit", "capacity"];
 /// If an error contains one of these words, its limit or its "full" does not refer to storage, so it is not excused. A queue that
 /// never drains, for example, is a bug.
-const OTHER_SUBJECTS: [&str; 7] = ["queue", "buffer", "pool", "backlog", "channel", "window", "sync"];
+const OTHER_SUBJECTS: [&str; 8] =
+    ["queue", "buffer", "pool", "backlog", "channel", "window", "sync", "lock table"];
 
 /// Downgrades findings about failing operation types to unknown if the system reports that it is full.
 pub(super) fn excuse_full_store(info: &RunInfo, schedule: &Schedule, liveness: &mut Judgement) {
@@ -129,6 +130,7 @@ mod tests {
             "quota manager not initialized",
             "proposal queue is full",
             "queue capacity exceeded",
+            "lock table is full",
             "HTTP 500",
             "full resync in progress",
             "not fully started",

@@ -143,7 +143,7 @@ pub fn find_outage(
     let run = StreamedRun { info, schedule, faults: &faults, history: &history, is_torn: false };
     let mut judgement = Judgement::new(Verdict::Valid);
     judge_outages(&run, &mut judgement);
-    Ok(judgement.with_property(LIVENESS).findings.pop())
+    Ok(judgement.with_property(LIVENESS).findings.pop().filter(|finding| finding.valid == Verdict::Invalid))
 }
 
 /// Runs a checker, streaming the history if it is not already in memory and the checker supports that.

@@ -10,13 +10,14 @@ use ordalia_history::verdict::{Interval, Judgement, Message, OperationSource, me
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Programs};
 
+use super::capacity::{STORE_FULL, means_full};
 use super::recorded_run::StreamedRun;
 
 /// The minimum number of failed writes that proves an outage.
 const MIN_ATTEMPTS: usize = 5;
 
-/// Adds a violation if a generated fault timed out waiting for recovery, and no write was served within the liveness
-/// limit.
+/// Adds a finding if a generated fault timed out waiting for recovery, and no write was served within the liveness
+/// limit. It is a violation, unless the store is full or the cluster has never served a write.
 pub(super) fn judge_outages(run: &StreamedRun<'_>, judgement: &mut Judgement) {
     // Check only real runs with generated faults and a built-in workload. Scripts report their own timeouts, and a
     // custom workload's errors may originate in its client.
@@ -34,7 +35,16 @@ pub(super) fn judge_outages(run: &StreamedRun<'_>, judgement: &mut Judgement) {
             continue;
         }
         if let Some(writes) = unserved_writes(run.history, &quiet_ns, limit_ns, None) {
-            return judgement.broken("outage", writes.explain("no write was served"));
+            let mut why = writes.explain("no write was served");
+            if writes.last.error.as_ref().is_some_and(means_full) {
+                why.push(message!(". The test filled the store; raise its size limit"));
+                return judgement.unknown(STORE_FULL, why);
+            }
+            if writes.period_ns.start == 0 && run.info.earlier_tests.is_none() {
+                why.push(message!("; if a new cluster needs longer to start, set first-write-time"));
+                return judgement.unknown("never-served", why);
+            }
+            return judgement.broken("outage", why);
         }
 
         // Check individual nodes only for rounds (back-to-back partitions), because no other fault waits for
@@ -78,17 +88,17 @@ fn usual_writers(run: &StreamedRun<'_>) -> Vec<String> {
     if writers.len() > 1 && failing.is_subset(&writers) { Vec::from_iter(writers) } else { Vec::new() }
 }
 
-/// Returns the period from the last heal until `end_ns`. Returns `None` if there was no heal, a fault is still active,
+/// Returns the period from the last heal, or else from the start, until `end_ns`. Returns `None` if a fault is still active,
 /// or there was a disk fault, after which a node may reject requests until it is restarted.
 fn quiet_before(faults: &[FaultWindow], end_ns: u64) -> Option<Range<u64>> {
-    let mut healed_ns = None;
+    let mut healed_ns = 0;
     for fault in faults.iter().filter(|fault| fault.start_ns < end_ns) {
         if fault.has(FaultEffect::DisturbsDisk) {
             return None;
         }
-        healed_ns = healed_ns.max(Some(fault.end_ns?));
+        healed_ns = healed_ns.max(fault.end_ns?);
     }
-    Some(healed_ns?..end_ns)
+    Some(healed_ns..end_ns)
 }
 
 /// A series of consecutive failed writes.
@@ -106,7 +116,7 @@ impl UnservedWrites {
         let error = quoted_error(&error);
         let attempts = many(self.count, "attempt");
         message!(
-            "{what} in the {} after {}, although all faults were healed by then: {attempts} failed, and the \
+            "{what} in the {} after {}, although no fault was active: {attempts} failed, and the \
              last was the {} ({error})",
             span(self.period_ns.end - self.period_ns.start),
             at(self.period_ns.start),
@@ -192,6 +202,11 @@ mod tests {
     #[test]
     fn outage_is_measured_from_the_last_served_write() {
         assert!(!is_outage(&["", "", "", "", "timeout", "timeout", "timeout", "timeout", "timeout"]));
+    }
+
+    #[test]
+    fn the_time_before_the_first_fault_can_be_an_outage() {
+        assert_eq!(quiet_before(&[], 100), Some(0..100));
     }
 
     #[test]

@@ -381,11 +381,11 @@ fn needs_disk_writes(schedule: &Schedule) -> bool {
     schedule.has_rounds() || triggers.any(|trigger| trigger == TimedFault::DISK_WRITE)
 }
 
-/// Makes each generated restart or series of rounds wait at least `liveness` for recovery from earlier faults.
+/// Makes each generated restart or series of rounds wait at least `liveness` for the cluster to serve.
 /// Otherwise a restart could revive a hung cluster before the hang can be reported.
 fn with_extended_recovery_waits(schedule: &Schedule, liveness: Duration) -> Schedule {
     let mut extended = schedule.clone();
-    for timed in extended.faults.iter_mut().skip(1) {
+    for timed in &mut extended.faults {
         if schedule.seed.is_some()
             && (timed.fault.effects().contains(&FaultEffect::EndsProcess) || timed.round.is_some())
             && let Some(WaitCondition::Recovery { limit_ms }) = &mut timed.wait

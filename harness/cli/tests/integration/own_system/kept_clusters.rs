@@ -128,3 +128,21 @@ fn a_used_cluster_that_stops_accepting_writes_is_a_violation() {
     let search = format!("{SEARCH} --mode breaks --liveness 1s");
     expect_in(store().path(), &search, 1, "that it had accepted in the test before");
 }
+
+/// A stage waits for at least 15 s before it gives up on the cluster.
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_store_that_fills_up_between_two_faults_has_no_outage() {
+    let run = "run store.toml --mode small --faults kill -t 25s --liveness 1s --seed 1";
+    expect_in(store().path(), run, 2, "The test filled the store");
+}
+
+#[needs("python3")]
+#[nightly]
+#[test]
+fn a_hang_that_the_first_restart_repairs_is_no_pass() {
+    let run = "run store.toml --mode freezes --faults kill -t 25s --liveness 1s --seed 1 --failover-time none \
+               --set recovery-time=1s --set first-write-time=1s";
+    expect_in(store().path(), run, 2, "if a new cluster needs longer to start");
+}

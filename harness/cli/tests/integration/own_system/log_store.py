@@ -16,6 +16,8 @@ MODE is "correct", or one of these:
 - "fills-up": is out of space from then on.
 - "closes": refuses new keys from then on.
 - "breaks": responds with an error to every write from then on.
+- "freezes": never responds to a write until it has restarted.
+- "small": is out of space once its log has 200 records.
 - "sluggish-key": takes two seconds for each write to its first key, except for the first one.
 """
 
@@ -70,6 +72,8 @@ class Handler(BaseHTTPRequestHandler):
             os.abort()
         if mode == "read-only" or (length > 2000 and mode == "refuse-large"):
             return self.respond(503)
+        if mode == "freezes" and not is_restart:
+            threading.Event().wait()
         is_blocked = mode == "stuck-key" or (mode == "slow-key" and time.monotonic() < started + 4)
         if is_blocked and self.path == next(iter(values), None):
             threading.Event().wait()
@@ -90,7 +94,7 @@ class Handler(BaseHTTPRequestHandler):
                 return self.respond(503)
             if mode == "wears-out" and is_worn(self.path):
                 return self.respond(200)
-            if mode == "fills-up" and is_worn(self.path):
+            if (mode == "fills-up" and is_worn(self.path)) or (mode == "small" and len(records) + writes.total() >= 200):
                 return self.respond(507, "no space left on device")
             print(self.path, value, file=log, flush=True)
             values[self.path] = value
