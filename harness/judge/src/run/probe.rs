@@ -20,6 +20,9 @@ use serde::{Deserialize, Serialize};
 /// The finding kind for an operation type that succeeded earlier, but fails on every node in the probe.
 pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
 
+/// The finding kind for an operation type that has succeeded neither in the load nor in the probe.
+pub const KIND_NEVER_SUCCEEDED: &str = "kind-never-succeeded";
+
 /// The finding kind for a node that served requests earlier, but not in the probe.
 pub(super) const NODE_NOT_RECOVERED: &str = "node-not-recovered";
 
@@ -114,7 +117,7 @@ fn judge_kind(
             ),
         ),
         None => judgement
-            .unknown("kind-never-succeeded", message!("no {kind} operation ever succeeded: {}", tried)),
+            .unknown(KIND_NEVER_SUCCEEDED, message!("no {kind} operation succeeded in this test: {}", tried)),
     }
 }
 

@@ -10,8 +10,8 @@ use ordalia_campaign::{CheckerVerdict, Record, Row};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::Finding;
 use ordalia_judge::{
-    CONTROLLER_STALLED, COVERAGE, FaultLimitations, NO_PRELOAD, Requirement, RunVerdict, STORE_FULL,
-    is_failure_to_start, may_hide_violation,
+    CONTROLLER_STALLED, COVERAGE, FaultLimitations, KIND_NEVER_SUCCEEDED, NO_PRELOAD, Requirement,
+    RunVerdict, STORE_FULL, is_failure_to_start, may_hide_violation,
 };
 use ordalia_nemesis::{Preset, RequestedFault};
 use ordalia_runner::TestSettings;
@@ -20,7 +20,7 @@ use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
 
 use super::FindingPolicy;
-use super::planner::{Magnitude, TestChoice};
+use super::planner::{MIN_PROBE_BYTES, Magnitude, TestChoice};
 use crate::run::is_weak_variant;
 
 /// The result of one test in a search.
@@ -144,11 +144,12 @@ impl SearchTestResult {
         let is_full = verdict.is_some_and(is_full);
         self.exceeds_limit = self.verdict != Verdict::Invalid
             && match self.choice.magnitude {
-                // On an overloaded machine, the writes may just have timed out.
                 Some(Magnitude::ValueProbe(size)) => {
-                    is_full
-                        || !(self.has_written(size)
-                            || verdict.is_some_and(|verdict| has_finding(verdict, CONTROLLER_STALLED)))
+                    let has = |kind| verdict.is_some_and(|verdict| has_finding(verdict, kind));
+                    // A system with a limit still takes the short values. On an overloaded machine, the writes may just have
+                    // timed out.
+                    let takes_nothing = has(KIND_NEVER_SUCCEEDED) && !self.has_written(MIN_PROBE_BYTES);
+                    is_full || !(self.has_written(size) || takes_nothing || has(CONTROLLER_STALLED))
                 }
                 Some(Magnitude::Values(_) | Magnitude::Volume(_) | Magnitude::Keys(_)) => is_full,
                 _ => false,

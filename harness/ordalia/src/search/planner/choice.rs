@@ -17,7 +17,7 @@ const PROBE_OPERATIONS: f64 = 200.0;
 /// A lower rate, in operations per second, does not make a probe any longer.
 const MIN_PROBE_RATE: f64 = 10.0;
 /// The shortest values of a probe have about this many bytes.
-const MIN_PROBE_BYTES: u64 = 8;
+pub(in crate::search) const MIN_PROBE_BYTES: u64 = 8;
 /// The rate of a quiet test, in operations per second.
 const QUIET_RATE: f64 = 20.0;
 /// The size of a small preload. It is not 0, because a preload shows that the system takes the workload's larger values.

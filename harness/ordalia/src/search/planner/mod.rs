@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use ordalia_judge::{Ledger, Requirement};
 
+pub(super) use choice::MIN_PROBE_BYTES;
 pub use choice::{Magnitude, TestChoice};
 pub(super) use goal::Goal;
 
