@@ -128,7 +128,7 @@ pub fn judge_captured(
     Ok(verdict)
 }
 
-/// Reads the records of a test that is still in its load phase, and returns a liveness violation if the cluster failed
+/// Reads the records of a test that is still in its load phase, and returns a liveness finding if the cluster failed
 /// to recover between faults.
 ///
 /// # Errors
@@ -143,7 +143,7 @@ pub fn find_outage(
     let run = StreamedRun { info, schedule, faults: &faults, history: &history, is_torn: false };
     let mut judgement = Judgement::new(Verdict::Valid);
     judge_outages(&run, &mut judgement);
-    Ok(judgement.with_property(LIVENESS).findings.pop().filter(|finding| finding.valid == Verdict::Invalid))
+    Ok(judgement.with_property(LIVENESS).findings.pop())
 }
 
 /// Runs a checker, streaming the history if it is not already in memory and the checker supports that.

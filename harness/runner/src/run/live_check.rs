@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use ordalia_history::verdict::Finding;
+use ordalia_history::verdict::{Finding, Verdict};
 
 use super::Test;
 use crate::live_check::{self, Effort};
@@ -33,15 +33,20 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Asks the judge whether the records so far prove an outage. Read errors are left for the final verdict to report.
-    pub(super) async fn find_outage(&self, recorder: &Recorder) -> std::io::Result<Option<Finding>> {
+    /// Asks the judge whether the records so far show an outage, and notes it if it is a violation. Read errors are left for the
+    /// final verdict to report.
+    pub(super) async fn note_outage(&self, recorder: &Recorder) -> std::io::Result<bool> {
         recorder.flush()?;
         let directory = self.directory.clone();
         let info = self.info.clone();
         let schedule = self.schedule.clone();
         let found =
             tokio::task::spawn_blocking(move || ordalia_judge::find_outage(&directory, &info, &schedule));
-        Ok(found.await?.unwrap_or_default())
+        let Some(outage) = found.await?.unwrap_or_default() else { return Ok(false) };
+        if outage.valid == Verdict::Invalid {
+            self.outage.send_replace(Some(outage));
+        }
+        Ok(true)
     }
 
     /// The latest state of the live check, if one was started.

@@ -180,8 +180,8 @@ impl Test<'_> {
         let failing = async {
             loop {
                 injector.missed_recovery.notified().await;
-                if let Ok(Some(outage)) = self.find_outage(recorder).await {
-                    return self.outage.send_replace(Some(outage));
+                if let Ok(true) = self.note_outage(recorder).await {
+                    return;
                 }
             }
         };
@@ -190,7 +190,7 @@ impl Test<'_> {
             biased;
             Ok(_) = interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
             true = crashing => {}
-            _ = failing, if plan.fail_fast && plan.randomize => {}
+            () = failing, if plan.fail_fast && plan.randomize => {}
             () = self.wait_for_violation() => {}
         }
     }
@@ -236,11 +236,7 @@ impl Test<'_> {
         shutdown: &Shutdown,
     ) -> std::io::Result<()> {
         injector.run(shutdown.stop_faults.subscribe()).await?;
-        if injector.has_failed.get()
-            && self.settings.plan.fail_fast
-            && let Some(outage) = self.find_outage(recorder).await?
-        {
-            self.outage.send_replace(Some(outage));
+        if injector.has_failed.get() && self.settings.plan.fail_fast && self.note_outage(recorder).await? {
             shutdown.end_load.send_replace(true);
             return Ok(());
         }
