@@ -60,9 +60,10 @@ pub(super) fn judge_probe(
     let failing: Vec<&str> = probe.failing_kinds().collect();
     let (mut proven, untried): (Vec<&str>, Vec<&str>) =
         failing.iter().partition(|kind| probe.attempts_of(kind).always_failed());
-    // If even simple transactions fail, a finding about demanding ones adds nothing.
-    if proven.contains(&WRITING_TXN) {
-        proven.retain(|kind| ![MULTI_KEY_TXN, LONG_TXN].contains(kind));
+    // If several types of transactions fail, only the most common one is reported.
+    let transactions = [WRITING_TXN, MULTI_KEY_TXN, LONG_TXN];
+    if let Some(first) = transactions.into_iter().find(|kind| proven.contains(kind)) {
+        proven.retain(|kind| *kind == first || !transactions.contains(kind));
     }
     for kind in proven {
         judge_kind(kind, probe, history, judgement);
