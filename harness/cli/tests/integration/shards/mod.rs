@@ -278,6 +278,8 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
     // No run has so many answers.
     let cell = baseline["cells"].as_object_mut().unwrap().values_mut().next().unwrap();
     cell["metrics"] = serde_json::json!({ "response_rate": { "5": [2.0, 2.0, 2.0] } });
+    // Otherwise the other tests could make the machine busier than it was for the baseline, which would excuse the runs.
+    cell["longest_controller_delay_us"] = 1_000_000.into();
     fs::write(here.join("ci.json"), baseline.to_string()).unwrap();
     expect_in(here, "gate --baseline ci.json --shard 1/2", 0, "(round 5)");
     expect_in(here, "gate --baseline ci.json --shard 2/2", 0, "0 of 0 runs");
