@@ -163,7 +163,11 @@ impl Sweep<'_> {
     fn drain(&mut self) -> Option<()> {
         let mut left = 0;
         for (value, held) in std::mem::take(&mut self.held) {
-            left += (0..held).filter(|_| self.place(Take(value)).is_none()).count();
+            for _ in 0..held {
+                if self.place(Take(value)).is_none() {
+                    left += 1;
+                }
+            }
         }
         for _ in 0..left {
             self.place(TakeUnknown)?;
