@@ -125,6 +125,10 @@ impl<'a> CauseEvidence<'a> {
         self.probe().map_or(self.end_ns(), |probe| probe.end_ns)
     }
 
+    pub fn is_compressed(&self) -> bool {
+        self.info.plan.is_compressed()
+    }
+
     pub fn timeout_ns(&self) -> u64 {
         self.info.client_timeout_ms().saturating_mul(MS)
     }

@@ -115,6 +115,10 @@ fn review(
     judgement.findings.retain_mut(|finding| {
         let Some(basis) = basis(finding) else { return true };
         let (cause, clients_gave_up) = explain(finding, basis, evidence);
+        // A compressed clock magnifies every stall. Its violations are withheld anyway, and a run in real time decides.
+        if cause == Some(Cause::Stall) && finding.valid == Verdict::Invalid && evidence.is_compressed() {
+            return true;
+        }
         if let Some(cause) = cause
             && !causes.contains(&cause)
         {

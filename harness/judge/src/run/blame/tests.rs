@@ -100,6 +100,13 @@ fn a_stall_explains_only_what_happened_during_it() {
 }
 
 #[test]
+fn a_stall_on_a_compressed_clock_leaves_the_finding_to_a_run_in_real_time() {
+    let mut info = info(10_100, &[(12_000, 17_000)]);
+    info.plan.compress_time = Some(20);
+    assert_eq!(kind_after(&info, SILENT), "no-response");
+}
+
+#[test]
 fn stall_during_the_probe_explains_its_failures() {
     let probe =
         Some(ordalia_history::verdict::LivenessProbeResults { took_ns: 5_000 * MS, ..Default::default() });
