@@ -43,10 +43,11 @@ pub use evidence::{
 };
 pub use run::{
     ASSERTIONS, CLIENTS, CONTROLLER_STALLED, ClientExceptions, FailingOperationTypes, FaultEvidence,
-    FaultLimitations, JUDGEMENTS, KEYS_REFUSED, KIND_NEVER_SUCCEEDED, LIVENESS, NO_PRELOAD, PowerLoss,
-    REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS, STORE_FULL, StatusCheckCaveats, Suspect,
-    SuspectFaults, UNCONFIRMED, WRITES_STOPPED, find_outage, has_refusing_node, is_failure_to_start, judge,
-    judge_captured, judge_claim, judge_directory, means_full, withdraw_unconverged,
+    FaultLimitations, JUDGEMENTS, KEYS_REFUSED, KIND_NEVER_SUCCEEDED, KIND_NOT_RECOVERED, LIVENESS,
+    NO_PRELOAD, PowerLoss, REQUIRED_AVAILABILITY, RESPONSES, RecordedRun, STATUS, STORE_FULL,
+    StatusCheckCaveats, Suspect, SuspectFaults, UNCONFIRMED, WRITES_STOPPED, find_outage, has_refusing_node,
+    is_failure_to_start, judge, judge_captured, judge_claim, judge_directory, means_full,
+    withdraw_unconverged,
 };
 pub use trail::{
     FollowedWrite, Needle, StoredTrails, Trail, TrailEvent, TrailSource, TrailStep, Visibility,

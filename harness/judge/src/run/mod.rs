@@ -51,7 +51,7 @@ use ordalia_node::Assertions;
 pub use power_loss::PowerLoss;
 pub(crate) use power_loss::torn_writes;
 pub use preload::NO_PRELOAD;
-pub use probe::{FailingOperationTypes, KIND_NEVER_SUCCEEDED, has_refusing_node};
+pub use probe::{FailingOperationTypes, KIND_NEVER_SUCCEEDED, KIND_NOT_RECOVERED, has_refusing_node};
 pub use recorded_run::RecordedRun;
 pub(crate) use recorded_run::StreamedRun;
 pub use status::StatusCheckCaveats;

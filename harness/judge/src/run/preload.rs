@@ -11,9 +11,9 @@ use crate::LossCount;
 /// The finding kind for a preload that the system rejected.
 pub const NO_PRELOAD: &str = "no-preload";
 
-/// Judges the preloaded data. Returns `None` if the run had no preload.
+/// Judges the preloaded data. Returns `None` if the run had neither a preload nor keys of earlier tests.
 pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
-    if info.simulated || !info.plan.has_preload() {
+    if info.simulated || !(info.plan.has_preload() || info.preload_check.is_some()) {
         return None;
     }
     let mut judgement = Judgement::new(Verdict::Valid);
@@ -24,13 +24,15 @@ pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
             .unknown(NO_PRELOAD, format!("{why}{}", if info.ended_early.is_none() { advice } else { "" }));
     }
     match &info.preload_check {
-        Some(check) => judge_reads(check, &mut judgement),
+        Some(check) => judge_reads(info, check, &mut judgement),
         None if info.preload_error.is_none() => {
             judgement.unknown("unread", "the preloaded data was not read back, because the run was interrupted or the cluster did not recover");
         }
         None => {}
     }
-    if info.probe.as_ref().is_some_and(|probe| probe.failing_kinds().next().is_some()) {
+    if info.plan.has_preload()
+        && info.probe.as_ref().is_some_and(|probe| probe.failing_kinds().next().is_some())
+    {
         judgement.set(&VerdictCaveat {
             note: "if the store rejects writes because it is full, use --preload none".to_owned(),
         });
@@ -38,13 +40,14 @@ pub(super) fn judge_preload(info: &RunInfo) -> Option<Judgement> {
     Some(judgement)
 }
 
-fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
-    let all = many(check.keys, "acknowledged value");
+fn judge_reads(info: &RunInfo, check: &PreloadCheck, judgement: &mut Judgement) {
+    let origin = if info.earlier_tests.is_some() { "earlier tests" } else { "the preload" };
+    let all = format!("{} from {origin}", many(check.keys, "acknowledged value"));
     for reads in &check.nodes {
         let describe = |keys: &PreloadKeys, what: &str| {
             let number = count(keys.count);
             message!(
-                "{number} of {all} from the preload {what} at {} after the faults; the first is {}",
+                "{number} of {all} {what} at {} after the faults; the first is {}",
                 node(&reads.node),
                 keys.first.as_str()
             )
@@ -62,11 +65,8 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
         }
         if reads.unread > 0 {
             let number = count(reads.unread);
-            let why = message!(
-                "{number} of {all} from the preload could not be read at {}{}",
-                node(&reads.node),
-                advice(reads)
-            );
+            let why =
+                message!("{number} of {all} could not be read at {}{}", node(&reads.node), advice(reads));
             judgement.unknown("unread", why);
         }
     }
@@ -77,10 +77,7 @@ fn judge_reads(check: &PreloadCheck, judgement: &mut Judgement) {
         let advice = check.nodes.first().map(advice).unwrap_or_default();
         judgement.unknown(
             "unread",
-            format!(
-                "{} of {all} from the preload could not be read at any node{advice}",
-                count(check.unread)
-            ),
+            format!("{} of {all} could not be read at any node{advice}", count(check.unread)),
         );
     }
 }

@@ -18,7 +18,7 @@ use ordalia_store::record::RunInfo;
 use serde::{Deserialize, Serialize};
 
 /// The finding kind for an operation type that succeeded earlier, but fails on every node in the probe.
-pub(super) const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
+pub const KIND_NOT_RECOVERED: &str = "kind-not-recovered";
 
 /// The finding kind for an operation type that has succeeded neither in the load nor in the probe.
 pub const KIND_NEVER_SUCCEEDED: &str = "kind-never-succeeded";

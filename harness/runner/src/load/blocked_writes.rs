@@ -1,9 +1,9 @@
 //! Repeats the writes that a healthy cluster must accept, but whose failure the probe cannot judge.
 //!
 //! A leaked lock, or a shard without a leader, blocks the writes to some keys only, and any other key confirms a node in the
-//! probe. And if a used cluster accepts no write at all, only a write that it has accepted before shows whether it has failed.
+//! probe. And if a type of request never succeeds on a used cluster, only one that it has served before shows whether it has failed.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -12,8 +12,10 @@ use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_history::verdict::text::quoted_error;
 use ordalia_history::verdict::wording::{key_prefix, span};
-use ordalia_history::verdict::{Finding, LivenessProbeResults, Verdict, message, only_reads};
-use ordalia_judge::{KEYS_REFUSED, LIVENESS, STORE_FULL, WRITES_STOPPED, means_full};
+use ordalia_history::verdict::{
+    Finding, LivenessProbeResults, Message, Verdict, message, only_reads, probe_kind,
+};
+use ordalia_judge::{KEYS_REFUSED, KIND_NOT_RECOVERED, LIVENESS, STORE_FULL, WRITES_STOPPED, means_full};
 use ordalia_node::{Body, ErrorCode, NodeId, Value};
 use tokio::time::Instant;
 
@@ -47,10 +49,8 @@ pub(crate) struct NotedWrites {
     acknowledgements: u64,
     /// Whether a write has failed for lack of space before any was acknowledged.
     has_begun_full: bool,
-    /// A write that this test has had acknowledged.
-    pub acknowledged: Option<Body>,
-    /// The same for the previous test on the cluster.
-    earlier: Option<Body>,
+    /// This test's part of [`Legacy::served`](crate::world::kept::Legacy::served).
+    pub served: BTreeMap<&'static str, Body>,
 }
 
 /// The `write` requests that a key has accepted.
@@ -106,10 +106,6 @@ fn value_bytes(request: &Body) -> u64 {
 }
 
 impl NotedWrites {
-    pub(crate) fn after(earlier: Option<Body>) -> Self {
-        Self { earlier, ..Self::default() }
-    }
-
     pub(super) fn note(&mut self, job: &Job, is_served: bool, latency: Duration) {
         let Some(key) = &job.op.key else { return };
         if !PLAIN_WRITES.contains(&job.request.kind()) || only_reads(job.op.f, &job.op.value) {
@@ -146,12 +142,11 @@ impl NotedWrites {
             let accepted = self.overwrites.entry(key.clone()).or_default();
             *accepted = Overwrites { count: accepted.count + 1, value_bytes: value_bytes(request) };
         }
-        // A repeated `cas` would get a response without writing.
-        if self.acknowledged.is_none()
-            && STATELESS_REQUESTS.contains(&request.kind())
-            && request.kind() != "cas"
-        {
-            self.acknowledged = Some(request.clone());
+    }
+
+    pub(super) fn note_success(&mut self, job: &Job) {
+        if STATELESS_REQUESTS.contains(&job.request.kind()) {
+            self.served.entry(probe_kind(job.op.f, &job.op.value)).or_insert_with(|| job.request.clone());
         }
     }
 }
@@ -180,6 +175,14 @@ fn stuck_key(job: &Job, failure: &LastingFailure<Failure>, advice: &str) -> Find
     Finding::violation(LIVENESS, "stuck-key", why)
 }
 
+fn not_served_again(failure: &LastingFailure<Failure>) -> Message {
+    message!(
+        "for {} no node served one that it had accepted in an earlier test ({})",
+        span(failure.time_ns),
+        quoted_error(&failure.last.error.to_string())
+    )
+}
+
 impl Load<'_> {
     /// Returns a violation if the writes to some key fail for `patience`, although the probe's have succeeded.
     pub(crate) async fn find_stuck_key(
@@ -204,10 +207,34 @@ impl Load<'_> {
         None
     }
 
-    /// If a used cluster has acknowledged no write in this test, says whether it has failed, or only lacks room for the test.
-    pub(crate) async fn explain_missing_writes(&self, patience: Duration) -> Option<Finding> {
-        let earlier =
-            self.writes.earlier.as_ref().filter(|_| !self.availability.borrow().has_write_since(0))?;
+    /// If something never works in this test that has been `served` in an earlier one, says whether the cluster has failed.
+    pub(crate) async fn find_lost_service(
+        &self,
+        served: &BTreeMap<&'static str, Body>,
+        probe: Option<&LivenessProbeResults>,
+        patience: Duration,
+    ) -> Option<Finding> {
+        if !self.availability.borrow().has_write_since(0) {
+            // A repeated `cas` would get a response without writing.
+            let is_write = |request: &&Body| {
+                request.kind() != "cas"
+                    && !only_reads(request.kind(), request.get("txn").unwrap_or(&Value::Null))
+            };
+            return self.explain_missing_writes(served.values().find(is_write)?, patience).await;
+        }
+        // The probe's judge reports the types that have succeeded in this test.
+        for kind in probe?.failing_kinds().filter(|kind| !self.writes.served.contains_key(kind)) {
+            let Some(request) = served.get(kind) else { continue };
+            let Some(failure) = self.repeat(request, patience, Failure::has_room).await else { continue };
+            let why =
+                message!("no {kind} operation succeeded in this test, and {}", not_served_again(&failure));
+            return Some(Finding::violation(LIVENESS, KIND_NOT_RECOVERED, why));
+        }
+        None
+    }
+
+    /// Says whether a used cluster that has acknowledged no write in this test has failed, or only lacks room for the test.
+    async fn explain_missing_writes(&self, earlier: &Body, patience: Duration) -> Option<Finding> {
         let unknown = |kind, why| Finding {
             property: LIVENESS.to_owned(),
             ..Finding::new(Verdict::Unknown, kind, why)
@@ -220,11 +247,7 @@ impl Load<'_> {
                  max-writes-per-key, which gives each test a new cluster";
             return Some(unknown(KEYS_REFUSED, why));
         };
-        let why = message!(
-            "the cluster accepted no write in this test, and for {} no node served one that it had accepted in the test before ({})",
-            span(failure.time_ns),
-            quoted_error(&failure.last.error.to_string())
-        );
+        let why = message!("the cluster accepted no write in this test, and {}", not_served_again(&failure));
         Some(Finding::violation(LIVENESS, WRITES_STOPPED, why))
     }
 

@@ -33,7 +33,9 @@ use crate::load::backoff::{Backoff, OUTAGE_PAUSE_NS};
 use crate::load::blocked_writes::NotedWrites;
 use crate::load::clients::{Clients, Job, TaskResult};
 use crate::load::counts::Counts;
+use crate::load::preload::old_keys::WrittenKeys;
 use crate::world::World;
+use crate::world::kept::Legacy;
 use crate::world::monitor::SharedView;
 use crate::world::signals::LoadSignal;
 use crate::{Observer, Recorder, lock};
@@ -53,6 +55,8 @@ pub(crate) struct Load<'a> {
     pub(crate) audit: Audit<'a>,
     pub(crate) timeouts: Timeouts,
     pub(crate) writes: NotedWrites,
+    /// `None` unless the cluster may be kept.
+    pub(crate) written_keys: Option<WrittenKeys>,
     /// How long a client waits for a reply.
     pub(crate) timeout: Duration,
     /// The threads that use a longer timeout, and that timeout. Their requests can outlast a partition, which matters
@@ -285,6 +289,9 @@ impl Load<'_> {
         self.audit.inspect(job, &mut completion, now);
         self.timeouts.note(self.world, job, is_handled, latency_ns);
         self.writes.note(job, is_served, Duration::from_nanos(latency_ns));
+        if let Some(keys) = &mut self.written_keys {
+            keys.note(&job.request, completion.kind);
+        }
         if let Some(error) = &completion.error {
             self.writes.note_error(error);
         }
@@ -311,6 +318,7 @@ impl Load<'_> {
         lock(&self.world.followers).note(job.node, is_read, is_handled);
         self.availability.borrow_mut().note_end(job.node, job.invoked_ns, job.op.f, status);
         if completion.kind == EventType::Ok {
+            self.writes.note_success(job);
             self.note_acknowledged(thread, &job.op);
         } else if completion.kind == EventType::Fail && !is_handled && !is_read {
             self.availability.borrow_mut().note_refusal(completion.error.as_ref());
@@ -332,6 +340,15 @@ impl Load<'_> {
         if let Some(reads) = self.interpreter.targeted_reads() {
             reads.note_write(thread, &read, leader);
         }
+    }
+
+    /// Adds what this test has shown to the legacy of its cluster.
+    pub(crate) fn bequeath(&mut self, legacy: &mut Legacy) {
+        let Some(keys) = self.written_keys.take() else { return };
+        for (kind, request) in std::mem::take(&mut self.writes.served) {
+            legacy.served.entry(kind).or_insert(request);
+        }
+        legacy.sample = keys.into_sample(legacy.served.values());
     }
 
     fn follow(&mut self, signal: LoadSignal) {

@@ -97,7 +97,6 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
         Box::pin(self.test.load_under_faults(world, &mut self.load, view)).await?;
         self.test.has_healed.send_replace(true);
         self.test.invoked = self.load.invoked;
-        self.test.acknowledged = self.load.writes.acknowledged.take();
         self.test.note_interrupt();
         self.test.info.targeted_read_count = self.test.info.plan.targeted_reads.then_some(self.load.targeted);
         self.test.info.largest_value_bytes = Some(self.load.largest_value_bytes);
@@ -211,8 +210,11 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
             info.findings.extend(stuck);
         }
         if !*self.test.interrupt.borrow() && info.live_violation.is_none() && info.deaths.is_empty() {
-            info.findings.extend(Box::pin(self.load.explain_missing_writes(patience)).await);
+            let served = &self.test.legacy.served;
+            let lost = Box::pin(self.load.find_lost_service(served, info.probe.as_ref(), patience)).await;
+            info.findings.extend(lost);
         }
+        self.load.bequeath(&mut self.test.legacy);
         if !self.load.timeouts.has_responses {
             info.unresponsive = world.unresponsive_to(&info.retries).await;
         }

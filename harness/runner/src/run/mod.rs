@@ -26,7 +26,6 @@ use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{FinalReadResults, LivenessProbeResults, NodeFinalReads};
 use ordalia_judge::LIVENESS;
 use ordalia_nemesis::Schedule;
-use ordalia_node::Body;
 use ordalia_node::BoxError;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{
@@ -44,6 +43,7 @@ use crate::load::Load;
 use crate::load::backoff::Backoff;
 use crate::load::blocked_writes::NotedWrites;
 use crate::load::clients::Clients;
+use crate::load::preload::old_keys::WrittenKeys;
 use crate::placement::{MIN_BYTES_IN_JSON, redact_logs};
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
@@ -52,6 +52,7 @@ use crate::run::observer::{LoggingObserver, Observer};
 use crate::service::{Server, ServiceEvents};
 use crate::target::{Target, TargetError, Transport};
 use crate::world::cluster_network::has_router;
+use crate::world::kept::Legacy;
 use crate::world::monitor::{Monitor, SharedView, sample_log_sizes};
 use crate::world::stability::wait_until_stable;
 use crate::world::{POLL_INTERVAL, World};
@@ -76,10 +77,7 @@ struct Test<'a> {
     live_check: Option<watch::Receiver<LiveCheck>>,
     /// How long the preload has tried in vain to get its first write accepted.
     refused_preload: Duration,
-    /// The keys that were written before the load, by this test or by the first one on its cluster.
-    preloaded: Vec<u64>,
-    /// A write that the cluster has acknowledged: in the previous test until the load begins, and then in this one.
-    acknowledged: Option<Body>,
+    legacy: Legacy,
     /// The number of operations in the load phase.
     invoked: u64,
     /// See [`RecordedTest::key_limit`].
@@ -171,8 +169,7 @@ pub async fn run_created<'t>(
         interrupt,
         live_check: None,
         refused_preload: Duration::ZERO,
-        preloaded: Vec::new(),
-        acknowledged: None,
+        legacy: Legacy::default(),
         invoked: 0,
         key_limit: None,
         has_healed: watch::Sender::default(),
@@ -279,10 +276,9 @@ impl Test<'_> {
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
         let mut world = match kept.take() {
-            Some(KeptCluster { mut world, preloaded, acknowledged }) => {
+            Some(KeptCluster { mut world, legacy }) => {
                 world.continue_with(self.settings, &self.directory).await?;
-                self.preloaded = preloaded;
-                self.acknowledged = acknowledged;
+                self.legacy = legacy;
                 self.info.earlier_tests = NonZeroUsize::new(world.earlier_tests);
                 world
             }
@@ -316,11 +312,7 @@ impl Test<'_> {
         outcome?;
         if self.key_limit.is_some() {
             world.end_test();
-            *kept = Some(KeptCluster {
-                world,
-                preloaded: std::mem::take(&mut self.preloaded),
-                acknowledged: self.acknowledged.take(),
-            });
+            *kept = Some(KeptCluster { world, legacy: std::mem::take(&mut self.legacy) });
         }
         Ok(())
     }
@@ -627,7 +619,8 @@ impl Test<'_> {
             routing: ClientRouting::new(world.for_clients.clone(), threads),
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
-            writes: NotedWrites::after(self.acknowledged.take()),
+            writes: NotedWrites::default(),
+            written_keys: self.settings.cluster.is_some().then(WrittenKeys::default),
             invoked: 0,
             targeted: 0,
             largest_value_bytes: 0,

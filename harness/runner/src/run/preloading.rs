@@ -9,9 +9,10 @@ use tokio::time::Instant;
 
 use super::Test;
 use super::refusals::FIRST_WRITE_NOTICE;
-use crate::load::preload::read_back::{MissingKeyPolicy, ReadBack, Reader};
+use crate::load::preload::read_back::{MissingKeyPolicy, ReadBack, Reader, StoredKey};
 use crate::load::preload::{PreloadError, Preloader};
 use crate::world::World;
+use crate::world::kept::Legacy;
 use crate::{RunError, lock};
 
 /// The minimum timeout of a preload request. Preloaded values are larger than the workload's.
@@ -24,27 +25,37 @@ const SAMPLED_KEYS: usize = 8;
 const READERS: usize = 8;
 
 impl Test<'_> {
-    /// Writes the preload that the plan requests, unless the cluster has it from an earlier test.
+    /// Writes the preload that the plan requests. On a kept cluster, which has it already, adds the previous test's keys to it.
     pub(super) async fn preload(&mut self, world: &World<'_>) -> Result<(), RunError> {
-        if !self.settings.plan.has_preload() {
-            return Ok(());
+        if self.settings.plan.has_preload() && world.earlier_tests == 0 {
+            self.legacy.stored = self.load_data(world).await?;
         }
-        if world.earlier_tests == 0 {
-            self.preloaded = self.load_data(world).await?;
-        }
-        if self.info.preload_error.is_none() && world.for_clients.len() > 1 {
-            let timeout = self.preload_timeout();
-            tokio::select! {
-                biased;
-                Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-                () = wait_for_replicas(world, &self.preloaded, timeout) => {}
+        let once = ReadBack {
+            timeout: self.preload_timeout(),
+            progress_timeout: Duration::ZERO,
+            missing_keys: MissingKeyPolicy::Final,
+        };
+        let has_replicas = self.info.preload_error.is_none() && world.for_clients.len() > 1;
+        let Legacy { stored, sample, .. } = &mut self.legacy;
+        let read = async {
+            if has_replicas && !stored.is_empty() {
+                wait_for_replicas(world, stored, once).await;
             }
+            if !sample.is_empty() {
+                let keys = sample.drain(..).map(|key| StoredKey::Old(Box::new(key))).collect();
+                stored.extend(once.confirm(keys, &mut optional_readers(world)).await);
+            }
+        };
+        tokio::select! {
+            biased;
+            Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
+            () = read => {}
         }
         Ok(())
     }
 
     /// Returns the keys whose writes were acknowledged.
-    async fn load_data(&mut self, world: &World<'_>) -> Result<Vec<u64>, RunError> {
+    async fn load_data(&mut self, world: &World<'_>) -> Result<Vec<StoredKey>, RunError> {
         self.observer.phase("loading data");
         let preloader = Preloader::new(world, self.preload_timeout());
         let mut interrupt = self.interrupt.clone();
@@ -109,12 +120,12 @@ impl Test<'_> {
             reads.nodes.iter().all(|node| node.served == 0 && node.behind == 0)
                 && reads.nodes.iter().any(|node| node.unread + node.refused > 0)
         });
-        if self.preloaded.is_empty() || !has_recovered || is_silent || self.info.ended_early.is_some() {
+        if self.legacy.stored.is_empty() || !has_recovered || is_silent || self.info.ended_early.is_some() {
             return Ok(());
         }
         self.observer.phase("reading the preloaded data");
 
-        let readers = self.preload_readers(world);
+        let mut readers = self.preload_readers(world);
         let allows_loss = world.info.programs.model.is_some();
         let settings = ReadBack {
             timeout: self.preload_timeout(),
@@ -127,7 +138,7 @@ impl Test<'_> {
         tokio::select! {
             biased;
             Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-            check = settings.run(&self.preloaded, readers) => {
+            check = settings.run(&self.legacy.stored, &mut readers) => {
                 self.info.preload_check = Some(PreloadCheck { allows_loss, ..check });
             }
         }
@@ -189,12 +200,15 @@ fn reader(world: &World<'_>, node: NodeId, must_serve: bool) -> Reader {
     Reader::new(node, (0..READERS).map(|_| world.helper_client(node)).collect(), must_serve)
 }
 
+fn optional_readers(world: &World<'_>) -> Vec<Reader> {
+    world.for_clients.iter().map(|node| reader(world, *node, false)).collect()
+}
+
 /// Waits for asynchronous replicas to apply the preload. Otherwise the workload's writes would queue behind it, and the
 /// final reads would see no progress. The results do not affect the verdict.
-async fn wait_for_replicas(world: &World<'_>, numbers: &[u64], timeout: Duration) {
-    let readers = || Vec::from_iter(world.for_clients.iter().map(|node| reader(world, *node, false)));
-    let once = ReadBack { timeout, progress_timeout: Duration::ZERO, missing_keys: MissingKeyPolicy::Final };
-    let latest = once.run(&numbers[numbers.len().saturating_sub(SAMPLED_KEYS)..], readers()).await;
+async fn wait_for_replicas(world: &World<'_>, keys: &[StoredKey], once: ReadBack) {
+    let latest =
+        once.run(&keys[keys.len().saturating_sub(SAMPLED_KEYS)..], &mut optional_readers(world)).await;
 
     // If every node served these reads, record that now, because some workloads send no reads during the load.
     if latest.nodes.iter().all(|reads| reads.last_error.is_none()) {
@@ -208,6 +222,6 @@ async fn wait_for_replicas(world: &World<'_>, numbers: &[u64], timeout: Duration
             missing_keys: MissingKeyPolicy::Retried,
             ..once
         };
-        until_replicated.run(numbers, readers()).await;
+        until_replicated.run(keys, &mut optional_readers(world)).await;
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! The nodes of such a cluster keep their files in a directory of its own. Each run gets a copy of their logs so far.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::atomic::Ordering::Relaxed;
 
@@ -12,6 +13,8 @@ use ordalia_supervisor::InterceptOptions;
 use serde::{Deserialize, Serialize};
 
 use super::World;
+use crate::load::preload::old_keys::OldKey;
+use crate::load::preload::read_back::StoredKey;
 use crate::placement::MachineRequest;
 use crate::target::NodeEnvironment;
 use crate::{RunError, TestSettings};
@@ -39,10 +42,18 @@ pub struct SharedCluster {
 /// A healthy cluster between two tests. Dropping it kills the nodes.
 pub struct KeptCluster<'t> {
     pub(crate) world: World<'t>,
-    /// The keys that its first test has preloaded. Every later test reads them back too.
-    pub(crate) preloaded: Vec<u64>,
-    /// A write that its last test has had acknowledged.
-    pub(crate) acknowledged: Option<Body>,
+    pub(crate) legacy: Legacy,
+}
+
+/// What the tests on a cluster have shown so far, and the later ones can therefore require.
+#[derive(Debug, Default)]
+pub(crate) struct Legacy {
+    /// The preload, and keys of earlier tests. Every test reads them back.
+    pub stored: Vec<StoredKey>,
+    /// Keys of the latest test, whose values the next one has yet to confirm.
+    pub sample: Vec<OldKey>,
+    /// The first successful request of each [type](ordalia_history::verdict::probe_kind) that can be repeated.
+    pub served: BTreeMap<&'static str, Body>,
 }
 
 impl KeptCluster<'_> {

@@ -126,7 +126,27 @@ fn a_used_cluster_that_stops_accepting_new_keys_is_no_pass() {
 #[test]
 fn a_used_cluster_that_stops_accepting_writes_is_a_violation() {
     let search = format!("{SEARCH} --mode breaks --liveness 1s");
-    expect_in(store().path(), &search, 1, "that it had accepted in the test before");
+    expect_in(store().path(), &search, 1, "that it had accepted in an earlier test");
+}
+
+#[needs("python3")]
+#[test]
+fn a_used_cluster_that_stops_serving_reads_is_a_violation() {
+    let search = format!("{SEARCH} --mode goes-blind --liveness 1s");
+    expect_in(store().path(), &search, 1, "no read operation succeeded in this test, and for");
+}
+
+#[needs("python3")]
+#[test]
+fn the_keys_of_earlier_tests_are_read_back() {
+    let directory = store();
+    expect_in(
+        directory.path(),
+        &format!("{SEARCH} --mode compacts"),
+        1,
+        "from earlier tests had been lost at n1",
+    );
+    assert_same_verdict_again(&directory.path().join("results/latest"));
 }
 
 /// A stage waits for at least 15 s before it gives up on the cluster.

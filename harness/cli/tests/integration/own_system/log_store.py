@@ -16,6 +16,8 @@ MODE is "correct", or one of these:
 - "fills-up": is out of space from then on.
 - "closes": refuses new keys from then on.
 - "breaks": responds with an error to every write from then on.
+- "goes-blind": responds with an error to every read from then on.
+- "compacts": drops the overwritten keys of earlier tests at each write from then on.
 - "freezes": never responds to a write until it has restarted.
 - "small": is out of space once its log has 200 records.
 - "sluggish-key": takes two seconds for each write to its first key, except for the first one.
@@ -42,8 +44,12 @@ started = time.monotonic()
 writes = collections.Counter()
 
 
+def number(key):
+    return int(re.search(r"\d+$", key)[0])
+
+
 def is_worn(path):
-    numbers = [int(re.search(r"\d+$", key)[0]) for key in [path, *values]]
+    numbers = [number(key) for key in [path, *values]]
     return max(numbers) - min(numbers) > 500
 
 
@@ -61,6 +67,8 @@ class Handler(BaseHTTPRequestHandler):
 
     def do_GET(self):
         with lock:
+            if mode == "goes-blind" and is_worn(self.path):
+                return self.respond(503)
             self.respond(200 if self.path in values else 404, values.get(self.path, ""))
 
     def do_PUT(self):
@@ -96,6 +104,9 @@ class Handler(BaseHTTPRequestHandler):
                 return self.respond(200)
             if (mode == "fills-up" and is_worn(self.path)) or (mode == "small" and len(records) + writes.total() >= 200):
                 return self.respond(507, "no space left on device")
+            if mode == "compacts":
+                for key in [key for key in values if writes[key] > 1 and number(key) < number(self.path) - 500]:
+                    del values[key]
             print(self.path, value, file=log, flush=True)
             values[self.path] = value
             writes[self.path] += 1

@@ -14,6 +14,8 @@ use ordalia_nemesis::{Fault, Schedule, TimedFault};
 
 use ordalia_store::record::{CLIENT_ENDED, Retry, RunInfo};
 
+use crate::{KIND_NOT_RECOVERED, WRITES_STOPPED};
+
 /// The finding kind that replaces a timing finding if the controller was suspended or overloaded.
 pub const CONTROLLER_STALLED: &str = "controller-stalled";
 
@@ -229,8 +231,10 @@ impl<'a> CauseEvidence<'a> {
         // A retry that also times out does not prove a hang, because timed-out requests pile up in a slow server. Blame
         // the node only if the timeout is known to have been long enough before: either this request type received a
         // response earlier, or another type did and now times out as well.
-        // On a used cluster, the previous test may show that.
-        let has_stopped = self.info.findings.iter().any(|finding| finding.kind == crate::WRITES_STOPPED)
+        // On a used cluster, an earlier test may show that.
+        let has_worked_earlier =
+            |finding: &Finding| [WRITES_STOPPED, KIND_NOT_RECOVERED].contains(&&*finding.kind);
+        let has_stopped = self.info.findings.iter().any(has_worked_earlier)
             || self.has_response(&op.f)
             || at_node().any(|retry| !retry.answered && self.has_response(&retry.f));
         (is_slow || !has_stopped).then_some(Cause::ShortTimeout)

@@ -4,6 +4,7 @@
 //! The data uses keys that no workload touches, and is not part of the history. It is [read back](read_back) at the end
 //! of the run.
 
+pub(crate) mod old_keys;
 pub(crate) mod read_back;
 
 use std::cell::RefCell;
@@ -18,6 +19,7 @@ use serde_json::json;
 use thiserror::Error;
 use tokio::time::{Instant, sleep};
 
+use self::read_back::StoredKey;
 use crate::target::Client;
 use crate::world::World;
 
@@ -173,10 +175,10 @@ impl<'w> Preloader<'w> {
     }
 
     /// Returns the keys whose writes were acknowledged, in ascending order.
-    pub(crate) fn into_acknowledged(self) -> Vec<u64> {
+    pub(crate) fn into_acknowledged(self) -> Vec<StoredKey> {
         let mut numbers = self.acknowledged.into_inner();
         numbers.sort_unstable();
-        numbers
+        numbers.into_iter().map(StoredKey::Preloaded).collect()
     }
 }
 

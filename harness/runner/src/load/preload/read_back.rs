@@ -1,19 +1,19 @@
-//! Reads back the preloaded data from every serving node after the faults have healed.
+//! Reads back the data from before the load from every serving node after the faults have healed.
 //!
 //! If the consistency model under test allows replicas to lag, a missing key is reread until it appears or the cluster
 //! stops making progress. A key with an incorrect value is never reread, so that a later read cannot hide the error.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use ordalia_generator::{Reply, Settle};
 use ordalia_history::nanos;
-use ordalia_node::{ErrorCode, NodeId};
+use ordalia_node::{Body, ErrorCode, NodeId, Value};
 use ordalia_store::record::{PreloadCheck, PreloadKeys, PreloadReads};
 use tokio::time::{Instant, sleep_until};
 
+use super::old_keys::OldKey;
 use super::{describe, key, read, value};
 use crate::target::Client;
 
@@ -29,21 +29,61 @@ enum KeyStatus {
     Changed,
 }
 
-/// Reads the preloaded keys from one node.
+/// A key that must keep its value throughout a test.
+#[derive(Clone, Debug)]
+pub(crate) enum StoredKey {
+    /// The key of the preload with this number.
+    Preloaded(u64),
+    Old(Box<OldKey>),
+}
+
+impl StoredKey {
+    fn name(&self) -> String {
+        match self {
+            Self::Preloaded(number) => key(*number),
+            Self::Old(old) => old.name(),
+        }
+    }
+
+    fn read(&self) -> Body {
+        match self {
+            Self::Preloaded(number) => read(*number),
+            Self::Old(old) => old.read(),
+        }
+    }
+
+    fn status(&self, reply: &Reply) -> KeyStatus {
+        let found = match (self, reply) {
+            (Self::Preloaded(_), Reply::Response(response)) => response.get("value"),
+            (Self::Old(old), Reply::Response(response)) => old.value_in(response),
+            _ => (reply.refusal() == Some(ErrorCode::KeyDoesNotExist)).then_some(&Value::Null),
+        };
+        match (self, found) {
+            (_, None) => KeyStatus::Unread,
+            (Self::Preloaded(number), Some(found)) if *found == value(*number) => KeyStatus::Intact,
+            (Self::Old(old), Some(found)) if old.has(found) => KeyStatus::Intact,
+            // Another value of an overwritten key may be an earlier one, as on a replica that lags.
+            (Self::Old(_), Some(_)) | (_, Some(Value::Null)) => KeyStatus::Lost,
+            (Self::Preloaded(_), Some(_)) => KeyStatus::Changed,
+        }
+    }
+}
+
+/// Reads the stored keys from one node.
 pub(crate) struct Reader {
     node: NodeId,
     /// At least one. The others are used only if it would take too long alone.
     clients: Vec<Box<dyn Client>>,
     /// Whether the node must return a result for every key. If not, it may reject reads, as some followers do.
     must_serve: bool,
-    /// The latest result per key.
-    found: BTreeMap<u64, KeyStatus>,
-    /// The number of the key that was read last.
-    last_read: u64,
+    /// The latest result for each key.
+    found: Vec<KeyStatus>,
+    /// The index of the key that was read last.
+    last_read: Option<usize>,
     last_error: Option<String>,
 }
 
-/// Settings for reading back the preloaded data.
+/// Settings for reading back the stored keys.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ReadBack {
     /// The timeout of each read.
@@ -64,9 +104,9 @@ pub(crate) enum MissingKeyPolicy {
 
 impl ReadBack {
     /// Reads the given keys until every reader is done, or no progress is made for [`Self::progress_timeout`].
-    pub(crate) async fn run(self, numbers: &[u64], mut readers: Vec<Reader>) -> PreloadCheck {
-        for reader in &mut readers {
-            reader.found = numbers.iter().map(|number| (*number, KeyStatus::Unread)).collect();
+    pub(crate) async fn run(self, keys: &[StoredKey], readers: &mut [Reader]) -> PreloadCheck {
+        for reader in &mut *readers {
+            reader.found = vec![KeyStatus::Unread; keys.len()];
         }
         let start = Instant::now();
         let now_ns = || nanos(start.elapsed());
@@ -74,19 +114,30 @@ impl ReadBack {
         let note_progress = || settle.borrow_mut().note_progress(now_ns());
         loop {
             let begun_ns = now_ns();
-            join_all(readers.iter_mut().map(|reader| reader.read_round(self, &note_progress))).await;
+            join_all(readers.iter_mut().map(|reader| reader.read_round(keys, self, &note_progress))).await;
 
             let is_unread =
-                |number: &&u64| readers.iter().all(|reader| reader.found[*number] == KeyStatus::Unread);
-            let unread = numbers.iter().filter(is_unread).count() as u64;
+                |index: &usize| readers.iter().all(|reader| reader.found[*index] == KeyStatus::Unread);
+            let unread = (0..keys.len()).filter(is_unread).count() as u64;
             let is_done = unread == 0 && readers.iter().all(|reader| reader.is_done(self));
             if settle.borrow().outcome(begun_ns, is_done).is_some() {
-                let nodes = readers.into_iter().map(Reader::into_record).collect();
-                return PreloadCheck { keys: numbers.len() as u64, allows_loss: false, unread, nodes };
+                let nodes = readers.iter().map(|reader| reader.record(keys)).collect();
+                return PreloadCheck { keys: keys.len() as u64, allows_loss: false, unread, nodes };
             }
             let retry_ns = settle.borrow().retry_ns(now_ns());
             sleep_until(start + Duration::from_nanos(retry_ns)).await;
         }
+    }
+
+    /// Returns the keys that have their value at some node, and no other value at any.
+    pub(crate) async fn confirm(self, keys: Vec<StoredKey>, readers: &mut [Reader]) -> Vec<StoredKey> {
+        self.run(&keys, readers).await;
+        let is_confirmed = |index: usize| {
+            let found = || readers.iter().map(|reader| reader.found[index]);
+            found().any(|found| found == KeyStatus::Intact)
+                && found().all(|found| matches!(found, KeyStatus::Intact | KeyStatus::Unread))
+        };
+        keys.into_iter().enumerate().filter(|(index, _)| is_confirmed(*index)).map(|(_, key)| key).collect()
     }
 
     /// Returns whether a result is final, so that the key need not be reread.
@@ -102,16 +153,14 @@ impl ReadBack {
 impl Reader {
     pub(crate) fn new(node: NodeId, clients: Vec<Box<dyn Client>>, must_serve: bool) -> Self {
         assert!(!clients.is_empty(), "a reader has a client");
-        Self { node, clients, must_serve, found: BTreeMap::new(), last_read: 0, last_error: None }
+        Self { node, clients, must_serve, found: Vec::new(), last_read: None, last_error: None }
     }
 
     /// Reads each unresolved key once. Returns early once the total time spent on failed reads reaches the read
     /// timeout, in which case the next round resumes at the following key.
-    async fn read_round(&mut self, settings: ReadBack, note_progress: &impl Fn()) {
-        let mut open = Vec::from_iter(
-            self.found.keys().copied().filter(|number| !settings.is_final(self.found[number])),
-        );
-        let done_last_time = open.partition_point(|number| *number <= self.last_read);
+    async fn read_round(&mut self, keys: &[StoredKey], settings: ReadBack, note_progress: &impl Fn()) {
+        let mut open = Vec::from_iter((0..keys.len()).filter(|index| !settings.is_final(self.found[*index])));
+        let done_last_time = open.partition_point(|index| Some(*index) <= self.last_read);
         open.rotate_left(done_last_time);
 
         let mut failing_for = Duration::ZERO;
@@ -120,21 +169,21 @@ impl Reader {
         // The first read may include the start of a program, so the quickest one shows the node's speed.
         let mut quickest = Duration::MAX;
         while !remaining.is_empty() && failing_for < settings.timeout {
-            let (numbers, later) = remaining.split_at(width.min(remaining.len()));
+            let (indexes, later) = remaining.split_at(width.min(remaining.len()));
             let sent = Instant::now();
-            let call = async |(client, number): (&mut Box<dyn Client>, &u64)| {
-                client.call(&read(*number), settings.timeout).await
+            let call = async |(client, index): (&mut Box<dyn Client>, &usize)| {
+                client.call(&keys[*index].read(), settings.timeout).await
             };
-            let replies = join_all(self.clients.iter_mut().zip(numbers).map(call)).await;
+            let replies = join_all(self.clients.iter_mut().zip(indexes).map(call)).await;
 
             let mut has_failed = false;
-            for (&number, reply) in numbers.iter().zip(replies) {
-                self.last_read = number;
-                let found = classify(&reply, number);
+            for (&index, reply) in indexes.iter().zip(replies) {
+                self.last_read = Some(index);
+                let found = keys[index].status(&reply);
                 if found == KeyStatus::Unread {
                     self.last_error = Some(describe(&reply));
                     has_failed = true;
-                } else if self.found.insert(number, found) == Some(KeyStatus::Unread)
+                } else if std::mem::replace(&mut self.found[index], found) == KeyStatus::Unread
                     || settings.is_final(found)
                 {
                     note_progress();
@@ -153,37 +202,23 @@ impl Reader {
 
     fn is_done(&self, settings: ReadBack) -> bool {
         self.found
-            .values()
+            .iter()
             .all(|found| settings.is_final(*found) || (*found == KeyStatus::Unread && !self.must_serve))
     }
 
-    fn keys(&self, wanted: KeyStatus) -> Option<PreloadKeys> {
-        let mut numbers = self.found.iter().filter(|(_, found)| **found == wanted);
-        let (first, _) = numbers.next()?;
-        Some(PreloadKeys { first: key(*first), count: 1 + numbers.count() as u64 })
-    }
-
-    fn into_record(self) -> PreloadReads {
+    fn record(&self, keys: &[StoredKey]) -> PreloadReads {
+        let with = |wanted| {
+            let mut chosen = keys.iter().zip(&self.found).filter(|(_, found)| **found == wanted);
+            let (first, _) = chosen.next()?;
+            Some(PreloadKeys { first: first.name(), count: 1 + chosen.count() as u64 })
+        };
         PreloadReads {
             node: self.node.to_string(),
-            lost: self.keys(KeyStatus::Lost),
-            changed: self.keys(KeyStatus::Changed),
-            unread: self.keys(KeyStatus::Unread).filter(|_| self.must_serve).map_or(0, |keys| keys.count),
-            last_error: self.last_error,
+            lost: with(KeyStatus::Lost),
+            changed: with(KeyStatus::Changed),
+            unread: with(KeyStatus::Unread).filter(|_| self.must_serve).map_or(0, |keys| keys.count),
+            last_error: self.last_error.clone(),
         }
-    }
-}
-
-fn classify(reply: &Reply, number: u64) -> KeyStatus {
-    match reply {
-        Reply::Response(response) => match response.get("value") {
-            Some(found) if *found == value(number) => KeyStatus::Intact,
-            Some(found) if found.is_null() => KeyStatus::Lost,
-            Some(_) => KeyStatus::Changed,
-            None => KeyStatus::Unread,
-        },
-        _ if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => KeyStatus::Lost,
-        _ => KeyStatus::Unread,
     }
 }
 
@@ -193,7 +228,7 @@ mod tests {
     use std::sync::atomic::AtomicU32;
     use std::sync::atomic::Ordering::Relaxed;
 
-    use ordalia_node::{Body, ErrorReply};
+    use ordalia_node::ErrorReply;
     use serde_json::json;
 
     use super::*;
@@ -243,10 +278,26 @@ mod tests {
         replies: fn(u32) -> Reply,
         must_serve: bool,
     ) -> PreloadReads {
-        let reader = |node, replies| {
-            Reader::new(NodeId::new(node), vec![Box::new(ScriptedNode { replies, reads: 0 })], must_serve)
+        let mut readers = [reader(1, intact, must_serve), reader(2, replies, must_serve)];
+        settings.run(&[StoredKey::Preloaded(1)], &mut readers).await.nodes.remove(1)
+    }
+
+    fn reader(node: u16, replies: fn(u32) -> Reply, must_serve: bool) -> Reader {
+        Reader::new(NodeId::new(node), vec![Box::new(ScriptedNode { replies, reads: 0 })], must_serve)
+    }
+
+    #[tokio::test]
+    async fn a_key_is_confirmed_if_the_nodes_that_respond_all_have_its_value() {
+        let timeout = Duration::from_secs(1);
+        let once =
+            ReadBack { timeout, progress_timeout: Duration::ZERO, missing_keys: MissingKeyPolicy::Final };
+        let confirmed = async |first, second| {
+            let mut readers = [reader(1, first, false), reader(2, second, false)];
+            once.confirm(vec![StoredKey::Preloaded(1)], &mut readers).await.len()
         };
-        settings.run(&[1], vec![reader(1, intact), reader(2, replies)]).await.nodes.remove(1)
+        assert_eq!(confirmed(intact, failing).await, 1);
+        assert_eq!(confirmed(intact, absent).await, 0);
+        assert_eq!(confirmed(failing, failing).await, 0);
     }
 
     #[tokio::test]
@@ -304,7 +355,7 @@ mod tests {
         let reader = Reader::new(NodeId::new(1), clients.collect(), true);
         let timeout = Duration::from_secs(3_600);
         let settings = ReadBack { timeout, progress_timeout: timeout, missing_keys: MissingKeyPolicy::Final };
-        let check = settings.run(&Vec::from_iter(0..202), vec![reader]).await;
+        let check = settings.run(&Vec::from_iter((0..202).map(StoredKey::Preloaded)), &mut [reader]).await;
         assert_eq!(check.nodes[0].lost.as_ref().map(|keys| keys.count), Some(202));
         assert_eq!([counts[0].load(Relaxed), counts[49].load(Relaxed)], [6, 4]);
     }
