@@ -131,7 +131,8 @@ async fn zookeeper() {
             return response.int(0).int(60_000).long(7).bytes(&[0; 16]).frame();
         }
         let xid = i32::from_be_bytes(message[4..8].try_into().unwrap());
-        response.int(xid).long(9).int(0).bytes(b"1234").long(1).long(2).long(3).long(4).int(6).frame()
+        response.int(xid).long(9).int(0).bytes(b"1234").long(1).long(2).long(3).long(4).int(6);
+        response.int(0).int(0).long(0).int(4).int(0).long(0).frame()
     };
     let connect = |address| match address {
         SocketAddr::V4(address) => zookeeper::client(address, false),

@@ -7,13 +7,12 @@
 //! the request that arrives later fails the version check and has no effect.
 
 use ordalia_coordination::tree::path;
+use ordalia_external::zookeeper::protocol::{Code, NodeStat, Op, Outcome, Part, Write};
+use ordalia_external::zookeeper::{ZkError, ZkSession};
 use ordalia_node::ErrorCode;
 use ordalia_vocabulary::coordination::{CoordinationResponse, CreateMode, WriteOp};
 
-use super::protocol::{NodeStat, Op, Outcome, Part, Write};
 use super::terms::{BridgeResult, HIDDEN, WriteRequest, created, refuse, stat, zxid};
-use super::zk_session::{ZkError, ZkSession};
-use ordalia_external::zookeeper::Code;
 
 /// How often a write may be tried.
 const MAX_TRIES: usize = 4;

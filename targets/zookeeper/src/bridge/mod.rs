@@ -12,7 +12,7 @@
 //! ```
 //!
 //! - Each session maps to a ZooKeeper session with the same ID. The session and its watches follow the client
-//!   from server to server (`session`, `zk_session`, `watches`). The bridge forwards client heartbeats and
+//!   from server to server (`session`, `watches`). The bridge forwards client heartbeats and
 //!   sends none of its own.
 //! - A numbered write is executed exactly once, using a `marker`.
 //! - The bridge numbers events and retains them until they are acknowledged (`outbox`).
@@ -27,7 +27,6 @@ mod hub;
 mod marker;
 mod outbox;
 mod peers;
-mod protocol;
 mod request;
 mod session;
 mod shared_session;
@@ -35,7 +34,6 @@ mod terms;
 #[cfg(test)]
 mod tests;
 mod watches;
-mod zk_session;
 
 use std::collections::BTreeMap;
 use std::net::{SocketAddr, SocketAddrV4};

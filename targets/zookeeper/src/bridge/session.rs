@@ -10,6 +10,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_coordination::Message;
+use ordalia_external::zookeeper::protocol::{Op, Outcome, Reply, WatchEvent};
+use ordalia_external::zookeeper::{ZkError, ZkSession};
 use ordalia_node::{ErrorCode, NodeId};
 use ordalia_vocabulary::coordination::{
     CoordinationRequest, CoordinationResponse, Event, SessionNumber, WatchEventType, WatchMode,
@@ -21,11 +23,9 @@ use super::hub::{Hub, WAITING, unknown};
 use super::marker::{Marker, write_unnumbered};
 use super::outbox::Outbox;
 use super::peers::PeerLink;
-use super::protocol::{Op, Outcome, Reply, WatchEvent};
 use super::request::BridgeRequest;
 use super::terms::{self, BridgeResult, ReadRequest, WriteRequest, refuse};
 use super::watches::Watches;
-use super::zk_session::{ZkError, ZkSession};
 
 /// The time limit of a request.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);

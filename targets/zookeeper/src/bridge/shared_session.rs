@@ -3,17 +3,17 @@
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
+use ordalia_external::zookeeper::protocol::Op;
+use ordalia_external::zookeeper::{ZkError, ZkSession};
 use ordalia_node::ErrorCode;
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::marker::write_unnumbered;
-use super::protocol::Op;
 use super::request::BridgeRequest;
 use super::session::{REQUEST_TIMEOUT, last};
 use super::terms::{self, BridgeResult, ReadRequest, WriteRequest, refuse};
-use super::zk_session::{ZkError, ZkSession};
 
 /// The timeout of the session. Nothing depends on it.
 const TIMEOUT: Duration = Duration::from_secs(10);

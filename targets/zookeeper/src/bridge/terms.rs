@@ -5,14 +5,12 @@
 
 use ordalia_coordination::tree::command::View;
 use ordalia_coordination::tree::path;
+use ordalia_external::zookeeper::protocol::{Code, NodeStat, Op, Outcome, Part, Write};
+use ordalia_external::zookeeper::{MAX_REQUEST, ZkError};
 use ordalia_node::{ErrorCode, ErrorReply, Value};
 use ordalia_vocabulary::coordination::{
     CoordinationRequest, CoordinationResponse, SessionNumber, Stat, WatchMode, WriteOp,
 };
-
-use super::protocol::{NodeStat, Op, Outcome, Part, Write};
-use super::zk_session::{MAX_REQUEST, ZkError};
-use ordalia_external::zookeeper::Code;
 
 /// The directory for the markers of the bridge.
 pub(super) const HIDDEN: &str = "/ordalia";

@@ -7,9 +7,8 @@
 use std::collections::BTreeMap;
 
 use ordalia_coordination::tree::command::View;
+use ordalia_external::zookeeper::protocol::{WatchEventKind, WatchLists};
 use ordalia_vocabulary::coordination::{WatchEventType, WatchMode};
-
-use super::protocol::{WatchEventKind, WatchLists};
 
 /// The maximum number of watched paths of a session.
 const MAX_WATCHES: usize = 10_000;

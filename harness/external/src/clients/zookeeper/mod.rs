@@ -1,14 +1,15 @@
-//! An Apache ZooKeeper client for register workloads.
+//! An Apache ZooKeeper client, and registers on top of it.
 //!
 //! The client is implemented here because the existing ZooKeeper crate reconnects automatically, and its errors do not
 //! indicate whether a request was sent. Access control and read-only servers are not supported.
 
-mod connection;
 pub mod jute;
+pub mod protocol;
 mod register;
+mod session;
 
-pub use connection::{Code, Connection, ConnectionError, Op, Outcome};
 pub use register::client;
+pub use session::{MAX_REQUEST, ZkError, ZkSession};
 
 use super::spec::{ClientKey, Connector, Credentials, ProtocolSpec, Requests};
 

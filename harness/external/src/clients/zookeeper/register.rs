@@ -10,10 +10,12 @@ use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, ErrorReply, Key, Value};
 use ordalia_runner::target::{BoxedFuture, Client};
+use ordalia_vocabulary::coordination::CreateMode;
 use ordalia_vocabulary::kv::{KvRequest, KvResponse};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout_at};
 
-use super::connection::{Code, Connection, ConnectionError, Op, Outcome};
+use super::protocol::{Code, Op, Outcome, Write};
+use super::session::{ZkError, ZkSession};
 use crate::clients::call::{KvResult, refused};
 
 /// The requested session timeout. Its value is not important, because each register is a persistent znode.
@@ -27,7 +29,7 @@ const BARRIER: &str = "/ordalia/barrier";
 /// Creates a client that stores each register in a znode. If `confirms_reads` is set, each read is preceded by a
 /// no-op quorum write, which makes the read linearizable.
 pub fn client(server: SocketAddrV4, confirms_reads: bool) -> Box<dyn Client> {
-    Box::new(Registers { server, confirms_reads, connection: None })
+    Box::new(Registers { server, confirms_reads, session: None })
 }
 
 /// A register client for one server.
@@ -36,7 +38,7 @@ pub(crate) struct Registers {
     pub(crate) server: SocketAddrV4,
     /// Whether each read is preceded by a delete of [`BARRIER`], which makes the read linearizable.
     pub(crate) confirms_reads: bool,
-    pub(crate) connection: Option<Connection>,
+    pub(crate) session: Option<ZkSession>,
 }
 
 impl Client for Registers {
@@ -46,12 +48,21 @@ impl Client for Registers {
                 Ok(request) => request,
                 Err(error) => return refused(ErrorCode::MalformedRequest, error.to_string()),
             };
-            // On timeout, the connection is dropped along with the future.
-            match timeout(time_limit, self.serve(&request, time_limit)).await {
-                Ok(Ok(Ok(response))) => Reply::Response(Body::new(&response)),
-                Ok(Ok(Err(refusal))) => Reply::Refused(refusal),
-                Ok(Err(error)) if error.is_definite() => {
-                    Reply::NotSent(OpError::with_text("connect-failed", error.to_string()))
+            let deadline = Instant::now() + time_limit;
+            let live = self.session.take().filter(|session| session.is_connected_to(self.server));
+            let mut session = match live {
+                Some(session) => session,
+                None => match timeout_at(deadline, ZkSession::open(self.server, SESSION_TIMEOUT)).await {
+                    Ok(Ok(session)) => session,
+                    Ok(Err(error)) => return not_sent(error.to_string()),
+                    Err(_) => return not_sent(format!("no session within {time_limit:?}")),
+                },
+            };
+            // After an error, the session is dropped, so that a late reply cannot be matched to the wrong request.
+            match timeout_at(deadline, self.execute(&mut session, &request)).await {
+                Ok(Ok(result)) => {
+                    self.session = Some(session);
+                    result.map_or_else(Reply::Refused, |response| Reply::Response(Body::new(&response)))
                 }
                 Ok(Err(error)) => Reply::Lost(OpError::with_text("connection-lost", error.to_string())),
                 Err(_) => {
@@ -62,27 +73,20 @@ impl Client for Registers {
     }
 }
 
-impl Registers {
-    async fn serve(
-        &mut self,
-        request: &KvRequest,
-        time_limit: Duration,
-    ) -> Result<KvResult, ConnectionError> {
-        let live = self.connection.take().filter(|connection| !connection.is_stale());
-        let mut connection = match live {
-            Some(connection) => connection,
-            None => Connection::open(self.server, SESSION_TIMEOUT, time_limit).await?,
-        };
-        let served = self.execute(&mut connection, request).await?;
-        self.connection = Some(connection);
-        Ok(served)
-    }
+fn not_sent(why: String) -> Reply {
+    Reply::NotSent(OpError::with_text("connect-failed", why))
+}
 
-    async fn execute(
-        &self,
-        connection: &mut Connection,
-        request: &KvRequest,
-    ) -> Result<KvResult, ConnectionError> {
+fn set(path: &str, data: Vec<u8>, version: Option<u64>) -> Op {
+    Op::Write(Write::Set { path: path.to_owned(), data, version })
+}
+
+fn create(path: &str, data: Vec<u8>) -> Op {
+    Op::Write(Write::Create { path: path.to_owned(), data, mode: CreateMode::Persistent })
+}
+
+impl Registers {
+    async fn execute(&self, session: &mut ZkSession, request: &KvRequest) -> Result<KvResult, ZkError> {
         let key = match request {
             KvRequest::Read { key } | KvRequest::Write { key, .. } => key,
             KvRequest::Cas { key, .. } | KvRequest::Delete { key } => key,
@@ -96,16 +100,15 @@ impl Registers {
         };
         match request {
             KvRequest::Read { .. } => {
-                let value =
-                    self.read(connection, &path).await?.and_then(|(value, _)| value.ok_or_else(deleted));
+                let value = self.read(session, &path).await?.and_then(|(value, _)| value.ok_or_else(deleted));
                 Ok(value.map(|value| KvResponse::ReadOk { value }))
             }
-            KvRequest::Write { value, .. } => write(connection, &path, value).await,
+            KvRequest::Write { value, .. } => write(session, &path, value).await,
             KvRequest::Cas { from, to, create_if_not_exists, .. } => {
-                self.cas(connection, &path, from, to, *create_if_not_exists).await
+                self.cas(session, &path, from, to, *create_if_not_exists).await
             }
-            _ => Ok(match connection.call([Op::Set { path: &path, data: &[], version: None }]).await? {
-                [Outcome::Refused(code)] => Err(refusal(code)),
+            _ => Ok(match session.call_one(set(&path, Vec::new(), None)).await?.outcome {
+                Outcome::Refused(code) => Err(refusal(code)),
                 _ => Ok(KvResponse::DeleteOk),
             }),
         }
@@ -114,75 +117,73 @@ impl Registers {
     /// Reads a register's value, which is `None` after a delete, and its version.
     async fn read(
         &self,
-        connection: &mut Connection,
+        session: &mut ZkSession,
         path: &str,
-    ) -> Result<Result<(Option<Value>, i32), ErrorReply>, ConnectionError> {
-        let get = Op::Get { path };
+    ) -> Result<Result<(Option<Value>, u64), ErrorReply>, ZkError> {
+        let get = Op::Get { path: path.to_owned(), watch: false };
         let outcome = if self.confirms_reads {
             // The server executes a session's requests in order, so the read follows the barrier.
-            match connection.call([Op::Delete { path: BARRIER }, get]).await? {
-                [Outcome::Refused(code), _] if code != Code::NO_NODE => Outcome::Refused(code),
-                [_, got] => got,
+            let barrier = Op::Write(Write::Delete { path: BARRIER.to_owned(), version: None });
+            let mut replies = session.call(&[barrier, get]).await?;
+            match replies[0].outcome {
+                Outcome::Refused(code) if code != Code::NO_NODE => Outcome::Refused(code),
+                _ => replies.remove(1).outcome,
             }
         } else {
-            let [got] = connection.call([get]).await?;
-            got
+            session.call_one(get).await?.outcome
         };
         Ok(match outcome {
             Outcome::Refused(code) => Err(refusal(code)),
-            Outcome::Data(data, version) if data.is_empty() => Ok((None, version)),
-            Outcome::Data(data, version) => match serde_json::from_slice(&data) {
-                Ok(value) => Ok((Some(value), version)),
+            Outcome::Data(data, stat) if data.is_empty() => Ok((None, stat.version as u64)),
+            Outcome::Data(data, stat) => match serde_json::from_slice(&data) {
+                Ok(value) => Ok((Some(value), stat.version as u64)),
                 Err(_) => Err(ErrorReply::new(ErrorCode::Crash, format!("the data of {path} is not JSON"))),
             },
-            Outcome::Done => Err(ErrorReply::new(ErrorCode::Crash, "the reply to a read has no data")),
+            _ => Err(ErrorReply::new(ErrorCode::Crash, "the reply to a read has no data")),
         })
     }
 
     /// Reads the register and then writes it conditionally on the version that was read.
     async fn cas(
         &self,
-        connection: &mut Connection,
+        session: &mut ZkSession,
         path: &str,
         from: &Value,
         to: &Value,
-        create: bool,
-    ) -> Result<KvResult, ConnectionError> {
+        creates: bool,
+    ) -> Result<KvResult, ZkError> {
         let data = to.to_string().into_bytes();
-        let op = match self.read(connection, path).await? {
-            Ok((value, version)) if value.as_ref().map_or(create, |value| value == from) => {
-                Op::Set { path, data: &data, version: Some(version) }
+        let op = match self.read(session, path).await? {
+            Ok((value, version)) if value.as_ref().map_or(creates, |value| value == from) => {
+                set(path, data, Some(version))
             }
             Ok((None, _)) => return Ok(Err(deleted())),
             Ok((Some(value), _)) => {
                 return Ok(refuse(ErrorCode::PreconditionFailed, &format!("expected {from}, found {value}")));
             }
-            Err(refusal) if create && refusal.code == ErrorCode::KeyDoesNotExist => {
-                Op::Create { path, data: &data }
-            }
+            Err(refusal) if creates && refusal.code == ErrorCode::KeyDoesNotExist => create(path, data),
             Err(refusal) => return Ok(Err(refusal)),
         };
-        Ok(match connection.call([op]).await? {
+        Ok(match session.call_one(op).await?.outcome {
             // The current value is unknown, so report a conflict instead of a failed precondition.
-            [Outcome::Refused(Code::BAD_VERSION | Code::NODE_EXISTS)] => {
+            Outcome::Refused(Code::BAD_VERSION | Code::NODE_EXISTS) => {
                 refuse(ErrorCode::TxnConflict, "the value was changed at the same time")
             }
-            [Outcome::Refused(code)] => Err(refusal(code)),
+            Outcome::Refused(code) => Err(refusal(code)),
             _ => Ok(KvResponse::CasOk),
         })
     }
 }
 
 /// Sets a register, or creates it if it does not exist.
-async fn write(connection: &mut Connection, path: &str, value: &Value) -> Result<KvResult, ConnectionError> {
+async fn write(session: &mut ZkSession, path: &str, value: &Value) -> Result<KvResult, ZkError> {
     let data = value.to_string().into_bytes();
-    let set = Op::Set { path, data: &data, version: None };
-    let [mut outcome] = connection.call([set]).await?;
+    let mut outcome = session.call_one(set(path, data.clone(), None)).await?.outcome;
     if outcome == Outcome::Refused(Code::NO_NODE) {
-        [outcome] = connection.call([Op::Create { path, data: &data }]).await?;
+        outcome = session.call_one(create(path, data.clone())).await?.outcome;
     }
     if outcome == Outcome::Refused(Code::NODE_EXISTS) {
-        [outcome] = connection.call([set]).await?;
+        outcome = session.call_one(set(path, data, None)).await?.outcome;
     }
     Ok(match outcome {
         Outcome::Refused(code) => Err(refusal(code)),

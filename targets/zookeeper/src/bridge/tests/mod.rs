@@ -1,6 +1,5 @@
 //! Tests of the protocol, and of the bridge with a fake ensemble that loses replies.
 
 mod fake;
-mod golden;
 mod once;
 mod wire;

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use ordalia_external::zookeeper::{ZkError, ZkSession};
 use ordalia_node::{ErrorCode, Value};
 use ordalia_vocabulary::coordination::{CoordinationRequest, CoordinationResponse, CreateMode, WriteOp};
 
 use super::fake::{Delivery, Fake};
 use crate::bridge::marker::Marker;
 use crate::bridge::terms::{BridgeResult, WriteRequest};
-use crate::bridge::zk_session::{ZkError, ZkSession};
 
 struct Client {
     fake: Fake,

@@ -1,21 +1,37 @@
 //! The wire encoding of the ZooKeeper requests and replies that sessions use.
 //!
-//! Opcodes and formats come from `ZooDefs.OpCode` and `zookeeper.jute` in ZooKeeper 3.8. The register client
-//! defines its own five requests; the ones here support watches, ephemeral nodes and transactions.
+//! Opcodes and formats come from `ZooDefs.OpCode` and `zookeeper.jute` in ZooKeeper 3.8.
 
-use ordalia_external::zookeeper::jute::{MalformedMessage, Reader, Writer};
+#![expect(missing_docs, reason = "ZooKeeper documents its requests and their fields")]
+
+#[cfg(test)]
+mod tests;
+
 use ordalia_vocabulary::coordination::CreateMode;
 
-use ordalia_external::zookeeper::Code;
+use super::jute::{MalformedMessage, Reader, Writer};
 
 /// The number of pings and their replies.
 const PING: i32 = -2;
 /// The xid with which ZooKeeper marks watch events.
 const WATCH_EVENT: i32 = -1;
 
-/// A write in a transaction. `version` is the expected version.
+/// A ZooKeeper error code (`KeeperException.Code`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Code(pub i32);
+
+impl Code {
+    /// The znode does not exist.
+    pub const NO_NODE: Code = Code(-101);
+    /// The znode's version does not match the expected version.
+    pub const BAD_VERSION: Code = Code(-103);
+    /// The znode already exists.
+    pub const NODE_EXISTS: Code = Code(-110);
+}
+
+/// A write. `version` is the expected version.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Write {
+pub enum Write {
     Create { path: String, data: Vec<u8>, mode: CreateMode },
     Delete { path: String, version: Option<u64> },
     Set { path: String, data: Vec<u8>, version: Option<u64> },
@@ -24,7 +40,7 @@ pub(super) enum Write {
 
 /// All watches of a session, to set them on another server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct WatchLists {
+pub struct WatchLists {
     /// The last transaction that the client has seen. The server immediately sends events for any later
     /// changes.
     pub since: i64,
@@ -36,7 +52,7 @@ pub(super) struct WatchLists {
 
 /// A request of ZooKeeper's protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Op {
+pub enum Op {
     Ping,
     Close,
     /// The server syncs with its leader before it handles the next request.
@@ -53,6 +69,8 @@ pub(super) enum Op {
         path: String,
         watch: bool,
     },
+    /// A write outside of a transaction, which cannot be a check.
+    Write(Write),
     /// A transaction.
     Multi(Vec<Write>),
     /// Sets a persistent watch.
@@ -77,10 +95,11 @@ impl Op {
             Op::Exists { path, watch } => writer.int(xid).int(3).bytes(path.as_bytes()).flag(*watch),
             Op::Get { path, watch } => writer.int(xid).int(4).bytes(path.as_bytes()).flag(*watch),
             Op::Children { path, watch } => writer.int(xid).int(12).bytes(path.as_bytes()).flag(*watch),
+            Op::Write(write) => write.arguments(writer.int(xid).int(write.opcode())),
             Op::Multi(writes) => {
                 writer.int(xid).int(14);
                 for write in writes {
-                    write.part(&mut writer);
+                    write.arguments(writer.int(write.opcode()).flag(false).int(-1));
                 }
                 writer.int(-1).flag(true).int(-1)
             }
@@ -119,33 +138,37 @@ impl Op {
 }
 
 impl Write {
-    fn part(&self, writer: &mut Writer) {
+    fn opcode(&self) -> i32 {
+        match self {
+            Write::Create { .. } => 1,
+            Write::Delete { .. } => 2,
+            Write::Set { .. } => 5,
+            Write::Check { .. } => 13,
+        }
+    }
+
+    fn arguments<'w>(&self, writer: &'w mut Writer) -> &'w mut Writer {
         // ZooKeeper's versions have 31 bits, so no node has a larger one.
         let int =
             |version: &Option<u64>| version.map_or(-1, |version| i32::try_from(version).unwrap_or(i32::MAX));
         match self {
             Write::Create { path, data, mode } => {
-                writer.int(1).flag(false).int(-1).bytes(path.as_bytes()).bytes(data);
+                writer.bytes(path.as_bytes()).bytes(data);
                 // One entry of access control: all rights for world:anyone.
                 writer.int(1).int(31).bytes(b"world").bytes(b"anyone");
                 writer.int(i32::from(mode.is_ephemeral()) + 2 * i32::from(mode.is_sequential()))
             }
-            Write::Delete { path, version } => {
-                writer.int(2).flag(false).int(-1).bytes(path.as_bytes()).int(int(version))
+            Write::Delete { path, version } | Write::Check { path, version } => {
+                writer.bytes(path.as_bytes()).int(int(version))
             }
-            Write::Set { path, data, version } => {
-                writer.int(5).flag(false).int(-1).bytes(path.as_bytes()).bytes(data).int(int(version))
-            }
-            Write::Check { path, version } => {
-                writer.int(13).flag(false).int(-1).bytes(path.as_bytes()).int(int(version))
-            }
-        };
+            Write::Set { path, data, version } => writer.bytes(path.as_bytes()).bytes(data).int(int(version)),
+        }
     }
 }
 
 /// The fields of a node's stat that are used here.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct NodeStat {
+pub struct NodeStat {
     /// The zxid of the transaction that created the node.
     pub czxid: i64,
     /// The last transaction that set its data.
@@ -175,7 +198,7 @@ impl NodeStat {
 
 /// The result of one write in a transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Part {
+pub enum Part {
     Done,
     /// The path of the created node.
     Path(String),
@@ -185,7 +208,7 @@ pub(super) enum Part {
 
 /// The result of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Outcome {
+pub enum Outcome {
     Done,
     Stat(NodeStat),
     Data(Vec<u8>, NodeStat),
@@ -199,14 +222,14 @@ pub(super) enum Outcome {
 
 /// A result, with the last transaction that the server has seen. For a write this is its own transaction.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Reply {
+pub struct Reply {
     pub zxid: i64,
     pub outcome: Outcome,
 }
 
 /// The kind of a watch event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum WatchEventKind {
+pub enum WatchEventKind {
     Created,
     Deleted,
     DataChanged,
@@ -215,7 +238,7 @@ pub(super) enum WatchEventKind {
 
 /// A watch event.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct WatchEvent {
+pub struct WatchEvent {
     pub path: String,
     pub what: WatchEventKind,
 }

@@ -1,12 +1,6 @@
 //! Compares the protocol byte for byte.
 
-use ordalia_external::zookeeper::jute::MalformedMessage;
-use ordalia_vocabulary::coordination::CreateMode;
-
-use crate::bridge::protocol::{
-    Message, NodeStat, Op, Outcome, Part, Reply, WatchEvent, WatchEventKind, WatchLists, Write, reply,
-};
-use ordalia_external::zookeeper::Code;
+use super::*;
 
 /// Parses hexadecimal digits with spaces.
 fn hex(text: &str) -> Vec<u8> {
@@ -20,6 +14,10 @@ fn requests_have_the_expected_bytes() {
     let lists = WatchLists { since: 9, data: vec![path()], children: vec![path()], ..WatchLists::default() };
     for (op, bytes) in [
         (Op::Ping, "00000008 fffffffe 0000000b"),
+        (
+            Op::Write(Write::Delete { path: path(), version: None }),
+            "00000012 00000007 00000002 00000002 2f61 ffffffff",
+        ),
         (Op::Close, "00000008 00000007 fffffff5"),
         (Op::Sync, "0000000d 00000007 00000009 00000001 2f"),
         (Op::Exists { path: path(), watch: true }, "0000000f 00000007 00000003 00000002 2f61 01"),

@@ -8,21 +8,20 @@ use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
-use ordalia_external::zookeeper::jute::{MalformedMessage, Reader, Writer};
 use thiserror::Error;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 
-use super::protocol::{self, Message, Op, Outcome, Reply, WatchEvent};
-use ordalia_external::zookeeper::Code;
+use super::jute::{MalformedMessage, Reader, Writer};
+use super::protocol::{self, Code, Message, Op, Outcome, Reply, WatchEvent};
 
 /// The maximum length of a message, in bytes.
 const MAX_MESSAGE: usize = 4 << 20;
 /// The maximum length of a request. The limit of a server is 1 MiB (`jute.maxbuffer`).
-pub(super) const MAX_REQUEST: usize = 1_000_000;
+pub const MAX_REQUEST: usize = 1_000_000;
 /// The number of messages that may wait to be handled.
 const WAITING: usize = 256;
 
@@ -31,7 +30,7 @@ const SESSION_MOVED: Code = Code(-118);
 
 /// Why there is no reply.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
-pub(super) enum ZkError {
+pub enum ZkError {
     /// There is no connection, and nothing was sent.
     #[error("the server cannot be reached: {0}")]
     Unreachable(String),
@@ -69,7 +68,7 @@ impl Drop for ServerConnection {
 
 /// A session with ZooKeeper.
 #[derive(Debug)]
-pub(super) struct ZkSession {
+pub struct ZkSession {
     id: i64,
     password: Vec<u8>,
     timeout: Duration,
@@ -100,14 +99,17 @@ impl ZkSession {
         self.last_zxid
     }
 
+    /// Whether the session has a connection to this server that the server has not closed.
+    pub fn is_connected_to(&self, server: SocketAddrV4) -> bool {
+        self.connection
+            .as_ref()
+            .is_some_and(|connection| connection.server == server && !connection.messages.is_closed())
+    }
+
     /// Connects the session to a server, if it is not connected to it. Returns true for a new connection, on which no
     /// watches are set yet.
     pub async fn connect(&mut self, server: SocketAddrV4) -> Result<bool, ZkError> {
-        if self
-            .connection
-            .as_ref()
-            .is_some_and(|connection| connection.server == server && !connection.messages.is_closed())
-        {
+        if self.is_connected_to(server) {
             return Ok(false);
         }
         self.disconnect();
@@ -248,7 +250,7 @@ async fn read(mut stream: OwnedReadHalf, messages: mpsc::Sender<Vec<u8>>) {
     }
 }
 
-async fn read_frame(stream: &mut OwnedReadHalf) -> std::io::Result<Vec<u8>> {
+async fn read_frame(stream: &mut (impl AsyncRead + Unpin)) -> std::io::Result<Vec<u8>> {
     let length = stream.read_u32().await? as usize;
     if length > MAX_MESSAGE {
         return Err(std::io::Error::other(MalformedMessage));
@@ -256,4 +258,66 @@ async fn read_frame(stream: &mut OwnedReadHalf) -> std::io::Result<Vec<u8>> {
     let mut frame = vec![0; length];
     stream.read_exact(&mut frame).await?;
     Ok(frame)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::{Ipv4Addr, SocketAddr};
+
+    use tokio::net::TcpListener;
+
+    use super::protocol::NodeStat;
+    use super::*;
+
+    const TIMEOUT: Duration = Duration::from_secs(20);
+
+    /// Reads from a fake server that grants a session timeout of `granted_ms` and responds with `response`.
+    async fn read(granted_ms: i32, response: &[u8]) -> Result<Outcome, ZkError> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
+        let SocketAddr::V4(address) = listener.local_addr().unwrap() else { panic!("expected IPv4") };
+        let server = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            read_frame(&mut stream).await.unwrap();
+            let mut welcome = Writer::default();
+            welcome.int(0).int(granted_ms).long(7).bytes(&[0; 16]).flag(false);
+            stream.write_all(&welcome.frame()).await.unwrap();
+            // If the server granted no session, the client has disconnected.
+            if read_frame(&mut stream).await.is_ok() {
+                stream.write_all(response).await.unwrap();
+            }
+        };
+        let client = async {
+            let mut session = ZkSession::open(address, TIMEOUT).await?;
+            Ok(session.call_one(Op::Get { path: "/k".to_owned(), watch: false }).await?.outcome)
+        };
+        tokio::join!(server, client).1
+    }
+
+    fn reply(xid: i32, code: i32) -> Writer {
+        let mut writer = Writer::default();
+        writer.int(xid).long(9).int(code);
+        writer
+    }
+
+    #[tokio::test]
+    async fn data_and_error_replies_are_parsed() {
+        let mut found = reply(1, 0);
+        found.bytes(b"5").long(1).long(2).long(3).long(4).int(6).int(0).int(0).long(0).int(1).int(0).long(0);
+        let stat = NodeStat { czxid: 1, mzxid: 2, version: 6, ..NodeStat::default() };
+        assert_eq!(read(4000, &found.frame()).await.unwrap(), Outcome::Data(b"5".to_vec(), stat));
+        let refused = read(4000, &reply(1, -101).frame()).await.unwrap();
+        assert_eq!(refused, Outcome::Refused(Code::NO_NODE));
+    }
+
+    #[tokio::test]
+    async fn only_handshake_errors_are_definite() {
+        let error = read(0, &[]).await.unwrap_err();
+        assert!(matches!(error, ZkError::Unreachable(_)), "{error}");
+        for response in
+            [Vec::new(), reply(2, 0).frame(), reply(1, 0).frame(), vec![0xff; 8], vec![0, 0, 0, 9, 1]]
+        {
+            let error = read(4000, &response).await.unwrap_err();
+            assert!(matches!(error, ZkError::Lost(_)), "{error}");
+        }
+    }
 }
