@@ -2,10 +2,10 @@
 //! different run.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, BufRead, BufReader};
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
+use ordalia_store::record::file_checksum;
 use serde::{Deserialize, Serialize};
 
 /// Describes the machine that a run executed on, and the files on it that the guests executed or opened.
@@ -72,17 +72,7 @@ fn checksum(path: &Path) -> io::Result<u32> {
     if !fs::metadata(path)?.is_file() {
         return Err(io::ErrorKind::InvalidInput.into());
     }
-    let mut file = BufReader::with_capacity(1 << 16, File::open(path)?);
-    let mut hasher = crc32fast::Hasher::new();
-    loop {
-        let bytes = file.fill_buf()?;
-        if bytes.is_empty() {
-            return Ok(hasher.finalize());
-        }
-        hasher.update(bytes);
-        let length = bytes.len();
-        file.consume(length);
-    }
+    file_checksum(path)
 }
 
 #[cfg(test)]

@@ -170,8 +170,12 @@ impl Fingerprint {
     }
 }
 
+/// Returns the CRC-32 of a file.
+///
+/// # Errors
+/// Fails if the file cannot be read.
 #[expect(clippy::disallowed_methods, reason = "reads a test's inputs")]
-fn file_checksum(path: &Path) -> io::Result<u32> {
+pub fn file_checksum(path: &Path) -> io::Result<u32> {
     let mut file = BufReader::with_capacity(1 << 16, File::open(path)?);
     let mut hasher = crc32fast::Hasher::new();
     loop {

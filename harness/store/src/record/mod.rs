@@ -89,7 +89,7 @@ pub use error::{JudgeError, RecordError};
 pub use executable::{UNOPTIMISED_NOTE, binary_checksum, is_optimised};
 pub use experiment::{FaultAblation, ReproductionCounts, ShrinkExperiment};
 pub use fault_records::{read_fault_records, struck_ns};
-pub use fingerprint::{Fingerprint, Portability, StaleReason};
+pub use fingerprint::{Fingerprint, Portability, StaleReason, file_checksum};
 pub use history::{history_file, read_history};
 pub use info::{
     EventualWait, HealInfo, NodeDeath, Phase, PlacementInfo, PlacementKind, RunFormat, RunInfo,
