@@ -125,7 +125,14 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
             searched.push(Box::new(TypedSearchedKey { model, key, result }));
         }
         let decided_by = tally(&results, &deciders);
-        let failures = judgement::conclude(model.object(), operations, &searched, decided_by, &mut judgement);
+        let failures = judgement::conclude(
+            model.object(),
+            model.min_observations(),
+            operations,
+            &searched,
+            decided_by,
+            &mut judgement,
+        );
         drop(searched);
         let keys = keys.iter().zip(results).zip(deciders).zip(failures);
         let keys = keys.map(|(((key, result), algorithm), failure)| KeyLinearizabilityAnalysis {

@@ -36,6 +36,7 @@ type Keys<'a> = [Box<dyn SearchedKey + 'a>];
 /// Returns one entry for each key, with the explanations of the first failures.
 pub(super) fn conclude(
     object: &'static str,
+    min_observations: usize,
     operations: Operations<'_>,
     keys: &Keys<'_>,
     decided_by: BTreeMap<String, u64>,
@@ -45,9 +46,13 @@ pub(super) fn conclude(
     let completed: usize = keys.iter().map(|key| key.completed()).sum();
     let observed = keys.iter().filter(|key| key.is_observed()).count();
     if observed == 0 {
-        let reason =
-            format!("nothing was observed: no completed operation reveals the state of the {object}");
-        judgement.observed_nothing(reason);
+        judgement.observed_nothing(match min_observations {
+            1 => format!("nothing was observed: no completed operation reveals the state of the {object}"),
+            needed => format!(
+                "too little was observed: without an initial state, {needed} completed operations must reveal the state of the \
+                 {object}"
+            ),
+        });
     }
     let failing = failing(keys);
     let failures = explain(object, operations, keys, &failing, judgement);

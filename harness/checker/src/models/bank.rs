@@ -220,6 +220,8 @@ mod tests {
     fn a_single_read_proves_nothing_without_initial_balances() {
         let verdict = |initial| judge(initial, vec![("read", json!([5]), Outcome::Ok)]);
         assert_eq!([verdict(None), verdict(Some(&json!([5])))], [Verdict::Unknown, Verdict::Valid]);
+        let reasons = (INFO.make)(None, "auto").unwrap().check(&reads(1), &Budget::default()).reasons();
+        assert!(reasons[0].contains("without an initial state, 2 completed operations"), "{reasons:?}");
     }
 
     #[test]
