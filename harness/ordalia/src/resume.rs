@@ -45,6 +45,9 @@ impl ResumeOptions<'_> {
     ) -> Result<Opened<R, X>, Error> {
         let name = format!("{kind}-{}.jsonl", checksum(&serde_json::to_vec(settings)?));
         let path = ConfinedPath::new(self.directory).join(UNFINISHED).join(name);
+        if self.is_unchanged && !path.exists() {
+            note("there is nothing to resume with these settings, so the tests start from the beginning");
+        }
         let (journal, earlier) =
             BatchJournal::open(path, system.vouched_for(self.is_unchanged), self.fresh, limit)?;
         if let Some(stale) = earlier.discarded.as_ref().filter(|_| !self.fresh) {

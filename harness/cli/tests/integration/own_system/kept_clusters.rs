@@ -71,6 +71,12 @@ fn the_tests_of_a_search_share_a_cluster_unless_the_user_limits_the_keys() {
 
 #[needs("python3")]
 #[test]
+fn a_search_says_if_it_has_nothing_to_resume() {
+    expect_in(store().path(), "search store.toml --seeds 0..1 --resume", 0, "there is nothing to resume");
+}
+
+#[needs("python3")]
+#[test]
 fn a_finding_that_needs_the_earlier_tests_is_reproduced_with_them() {
     let directory = store();
     let here = directory.path();
