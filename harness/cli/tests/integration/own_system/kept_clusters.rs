@@ -137,9 +137,13 @@ fn a_used_cluster_that_stops_accepting_writes_is_a_violation() {
 
 #[needs("python3")]
 #[test]
-fn a_used_cluster_that_stops_serving_reads_is_a_violation() {
-    let search = format!("{SEARCH} --mode goes-blind --liveness 1s");
-    expect_in(store().path(), &search, 1, "no read operation succeeded in this test, and for");
+fn a_used_cluster_that_stops_serving_one_operation_is_a_violation() {
+    let directory = store();
+    let cas =
+        "cas = { method = \"POST\", path = \"/{key}\", body = \"{from} {to}\" }\n[errors]\nmismatch = [412]";
+    fs::write(directory.path().join("store.toml"), TARGET.replace("[errors]", cas)).unwrap();
+    let search = format!("{SEARCH} -w register --mode loses-cas --liveness 1s");
+    expect_in(directory.path(), &search, 1, "no cas operation succeeded in this test, and for");
 }
 
 #[needs("python3")]
