@@ -60,6 +60,12 @@ fn judge_reads(info: &RunInfo, check: &PreloadCheck, judgement: &mut Judgement) 
                 let advice = "if the system is allowed to drop values, use --preload none";
                 judgement.unknown("lost", message!("{}; {advice}", describe(keys, "had been lost")));
             }
+            Some(keys) if info.earlier_tests.is_some() => {
+                let advice =
+                    "if keys expire by design, set max-writes-per-key, which gives each test a new cluster";
+                judgement
+                    .broken("lost", message!("{}; {advice}", describe(keys, "had been lost or replaced")));
+            }
             Some(keys) => judgement.broken("lost", describe(keys, "had been lost")),
             None => {}
         }

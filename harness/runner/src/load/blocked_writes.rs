@@ -17,6 +17,7 @@ use ordalia_history::verdict::{
 };
 use ordalia_judge::{KEYS_REFUSED, KIND_NOT_RECOVERED, LIVENESS, STORE_FULL, WRITES_STOPPED, means_full};
 use ordalia_node::{Body, ErrorCode, NodeId, Value};
+use serde_json::json;
 use tokio::time::Instant;
 
 use super::clients::Job;
@@ -145,7 +146,8 @@ impl NotedWrites {
     }
 
     pub(super) fn note_success(&mut self, job: &Job) {
-        if STATELESS_REQUESTS.contains(&job.request.kind()) {
+        // No write can restore what a `cas` that creates its key expects.
+        if STATELESS_REQUESTS.contains(&job.request.kind()) && job.request.get("from") != Some(&Value::Null) {
             self.served.entry(probe_kind(job.op.f, &job.op.value)).or_insert_with(|| job.request.clone());
         }
     }
@@ -225,6 +227,11 @@ impl Load<'_> {
         // The probe's judge reports the types that have succeeded in this test.
         for kind in probe?.failing_kinds().filter(|kind| !self.writes.served.contains_key(kind)) {
             let Some(request) = served.get(kind) else { continue };
+            // A mismatch would count as a response, so a `cas` must find what it expects.
+            if let Some((key, from)) = request.get("key").zip(request.get("from")) {
+                let write = Body::new(&json!({"type": "write", "key": key, "value": from}));
+                self.fails_everywhere(&write, self.timeout).await;
+            }
             let Some(failure) = self.repeat(request, patience, Failure::has_room).await else { continue };
             let why =
                 message!("no {kind} operation succeeded in this test, and {}", not_served_again(&failure));

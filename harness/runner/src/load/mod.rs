@@ -290,7 +290,7 @@ impl Load<'_> {
         self.timeouts.note(self.world, job, is_handled, latency_ns);
         self.writes.note(job, is_served, Duration::from_nanos(latency_ns));
         if let Some(keys) = &mut self.written_keys {
-            keys.note(&job.request, completion.kind);
+            keys.note(&job.request, completion.kind, &(job.invoked_ns..now));
         }
         if let Some(error) = &completion.error {
             self.writes.note_error(error);

@@ -154,7 +154,7 @@ fn the_keys_of_earlier_tests_are_read_back() {
         directory.path(),
         &format!("{SEARCH} --mode compacts"),
         1,
-        "from earlier tests had been lost at n1",
+        "from earlier tests had been lost or replaced at n1",
     );
     assert_same_verdict_again(&directory.path().join("results/latest"));
 }

@@ -16,7 +16,7 @@ MODE is "correct", or one of these:
 - "fills-up": is out of space from then on.
 - "closes": refuses new keys from then on.
 - "breaks": responds with an error to every write from then on.
-- "loses-cas": responds with an error to every cas from then on.
+- "loses-cas": responds with an error to every cas that matches from then on.
 - "compacts": drops the overwritten keys of earlier tests at each write from then on.
 - "freezes": never responds to a write until it has restarted.
 - "small": is out of space once its log has 200 records.
@@ -72,10 +72,10 @@ class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         old, new = self.rfile.read(int(self.headers["Content-Length"])).decode().split(" ")
         with lock:
-            if mode == "loses-cas" and is_worn(self.path):
-                return self.respond(503)
             if values.get(self.path) != old:
                 return self.respond(412 if self.path in values else 404)
+            if mode == "loses-cas" and is_worn(self.path):
+                return self.respond(503)
             print(self.path, new, file=log, flush=True)
             values[self.path] = new
             self.respond(200)

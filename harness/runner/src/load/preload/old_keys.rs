@@ -4,6 +4,7 @@
 //! a compaction or a recovery does to such data.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use ordalia_history::verdict::is_read_step;
 use ordalia_history::{EventType, Value};
@@ -23,9 +24,9 @@ const HALF_SAMPLE: usize = 6;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct OldKey {
     key: Value,
-    is_transactional: bool,
-    /// The value of the write that was acknowledged last, or all appended values. Null after a deletion.
-    value: Value,
+    pub(super) is_transactional: bool,
+    /// The value of the last write, or the appended values in the order of their acknowledgements. Null after a deletion.
+    pub(super) value: Value,
 }
 
 impl OldKey {
@@ -43,16 +44,6 @@ impl OldKey {
     /// Returns the key's value in a response to [`Self::read`].
     pub(super) fn value_in<'r>(&self, response: &'r Body) -> Option<&'r Value> {
         if self.is_transactional { response.get("txn")?.get(0)?.get(2) } else { response.get("value") }
-    }
-
-    /// Appends may have been acknowledged in another order than they have in the list.
-    pub(super) fn has(&self, found: &Value) -> bool {
-        match (&self.value, found) {
-            (Value::Array(appended), Value::Array(list)) => {
-                appended.len() == list.len() && appended.iter().all(|value| list.contains(value))
-            }
-            (value, found) => value == found,
-        }
     }
 }
 
@@ -91,11 +82,15 @@ pub(crate) struct WrittenKeys(BTreeMap<String, Option<WrittenKey>>);
 struct WrittenKey {
     old: OldKey,
     writes: u64,
+    /// When the latest write completed.
+    completed_ns: u64,
+    /// Whether that write overlapped another, which may have replaced it. A stale read could hide that.
+    is_contested: bool,
 }
 
 impl WrittenKeys {
-    /// Notes a request that has completed with this outcome.
-    pub(crate) fn note(&mut self, request: &Body, outcome: EventType) {
+    /// Notes a request that has completed with this outcome, after taking this time.
+    pub(crate) fn note(&mut self, request: &Body, outcome: EventType, time_ns: &Range<u64>) {
         if outcome == EventType::Fail {
             return;
         }
@@ -107,10 +102,12 @@ impl WrittenKeys {
             }
             let known = self.0.entry(text).or_insert_with(|| {
                 let old = OldKey { key: key.clone(), is_transactional, value: Value::Null };
-                Some(WrittenKey { old, writes: 0 })
+                Some(WrittenKey { old, writes: 0, completed_ns: 0, is_contested: false })
             });
             let Some(written) = known else { continue };
             written.writes += 1;
+            written.is_contested = matches!(change, Change::Set(_)) && time_ns.start < written.completed_ns;
+            written.completed_ns = time_ns.end;
             // A write with an unknown outcome may take effect at any later time.
             let is_known = |value| outcome == EventType::Ok && longest_string(value) <= MAX_VALUE_BYTES;
             match change {
@@ -126,13 +123,13 @@ impl WrittenKeys {
 
     /// Returns a sample of the keys, without those that these requests would change if they were repeated.
     ///
-    /// Of two concurrent writes, the one that was acknowledged last may have lost. So a key must be read once before its value is
-    /// required.
+    /// Concurrent appends may have another order, and a failed write may have been retried outside the history. So a key must be
+    /// read once before its value is required.
     pub(crate) fn into_sample<'r>(mut self, repeatable: impl Iterator<Item = &'r Body>) -> Vec<OldKey> {
         for (key, _) in repeatable.flat_map(changes) {
             self.0.remove(&key.to_string());
         }
-        let mut keys = Vec::from_iter(self.0.into_values().flatten());
+        let mut keys = Vec::from_iter(self.0.into_values().flatten().filter(|key| !key.is_contested));
         keys.sort_by_key(|key| key.writes);
         if keys.len() > 2 * HALF_SAMPLE {
             keys.drain(HALF_SAMPLE..keys.len() - HALF_SAMPLE);
@@ -152,7 +149,7 @@ mod tests {
     fn sample(requests: &[(Body, EventType)], repeatable: &[Body]) -> Vec<(String, Value)> {
         let mut keys = WrittenKeys::default();
         for (request, outcome) in requests {
-            keys.note(request, *outcome);
+            keys.note(request, *outcome, &(0..0));
         }
         keys.into_sample(repeatable.iter()).into_iter().map(|key| (key.name(), key.value)).collect()
     }
@@ -185,16 +182,25 @@ mod tests {
     }
 
     #[test]
-    fn a_list_has_all_appended_values_in_any_order() {
+    fn a_key_whose_last_write_overlapped_another_is_left_out() {
+        let sampled = |times_ns: &[Range<u64>]| {
+            let mut keys = WrittenKeys::default();
+            for time_ns in times_ns {
+                keys.note(&write("a", time_ns.end), EventType::Ok, time_ns);
+            }
+            keys.into_sample([].iter()).len()
+        };
+        assert_eq!([sampled(&[2..3, 1..4]), sampled(&[2..3, 1..4, 5..6])], [0, 1]);
+    }
+
+    #[test]
+    fn a_list_is_read_in_a_transaction() {
         let mut keys = WrittenKeys::default();
         let txn = json!({"type": "txn", "txn": [["append", 7, 1], ["r", 8, null], ["append", 7, 2]]});
-        keys.note(&Body::new(&txn), EventType::Ok);
+        keys.note(&Body::new(&txn), EventType::Ok, &(1..2));
         let [key] = &keys.into_sample([].iter())[..] else { panic!("one key was written") };
         assert_eq!(key.read(), Body::new(&json!({"type": "txn", "txn": [["r", 7, null]]})));
-        let has = |list: Value| {
-            let response = Body::new(&json!({"type": "txn_ok", "txn": [["r", 7, list]]}));
-            key.has(key.value_in(&response).unwrap())
-        };
-        assert_eq!([json!([2, 1]), json!([2]), json!([1, 2, 2])].map(has), [true, false, false]);
+        let response = Body::new(&json!({"type": "txn_ok", "txn": [["r", 7, [1, 2]]]}));
+        assert_eq!(key.value_in(&response), Some(&key.value));
     }
 }

@@ -61,7 +61,7 @@ impl StoredKey {
         match (self, found) {
             (_, None) => KeyStatus::Unread,
             (Self::Preloaded(number), Some(found)) if *found == value(*number) => KeyStatus::Intact,
-            (Self::Old(old), Some(found)) if old.has(found) => KeyStatus::Intact,
+            (Self::Old(old), Some(found)) if *found == old.value => KeyStatus::Intact,
             // Another value of an overwritten key may be an earlier one, as on a replica that lags.
             (Self::Old(_), Some(_)) | (_, Some(Value::Null)) => KeyStatus::Lost,
             (Self::Preloaded(_), Some(_)) => KeyStatus::Changed,
@@ -119,7 +119,7 @@ impl ReadBack {
             let is_unread =
                 |index: &usize| readers.iter().all(|reader| reader.found[*index] == KeyStatus::Unread);
             let unread = (0..keys.len()).filter(is_unread).count() as u64;
-            let is_done = unread == 0 && readers.iter().all(|reader| reader.is_done(self));
+            let is_done = unread == 0 && readers.iter().all(|reader| reader.is_done(keys, self));
             if settle.borrow().outcome(begun_ns, is_done).is_some() {
                 let nodes = readers.iter().map(|reader| reader.record(keys)).collect();
                 return PreloadCheck { keys: keys.len() as u64, allows_loss: false, unread, nodes };
@@ -141,10 +141,12 @@ impl ReadBack {
     }
 
     /// Returns whether a result is final, so that the key need not be reread.
-    fn is_final(self, found: KeyStatus) -> bool {
+    fn is_final(self, key: &StoredKey, found: KeyStatus) -> bool {
+        // The policy comes from this test's workload, whose claim may not cover an earlier test's transactions.
+        let may_be_stale = matches!(key, StoredKey::Old(old) if old.is_transactional);
         match found {
             KeyStatus::Intact | KeyStatus::Changed => true,
-            KeyStatus::Lost => self.missing_keys != MissingKeyPolicy::Retried,
+            KeyStatus::Lost => self.missing_keys == MissingKeyPolicy::Final && !may_be_stale,
             KeyStatus::Unread => false,
         }
     }
@@ -159,7 +161,9 @@ impl Reader {
     /// Reads each unresolved key once. Returns early once the total time spent on failed reads reaches the read
     /// timeout, in which case the next round resumes at the following key.
     async fn read_round(&mut self, keys: &[StoredKey], settings: ReadBack, note_progress: &impl Fn()) {
-        let mut open = Vec::from_iter((0..keys.len()).filter(|index| !settings.is_final(self.found[*index])));
+        let mut open = Vec::from_iter(
+            (0..keys.len()).filter(|index| !settings.is_final(&keys[*index], self.found[*index])),
+        );
         let done_last_time = open.partition_point(|index| Some(*index) <= self.last_read);
         open.rotate_left(done_last_time);
 
@@ -184,7 +188,7 @@ impl Reader {
                     self.last_error = Some(describe(&reply));
                     has_failed = true;
                 } else if std::mem::replace(&mut self.found[index], found) == KeyStatus::Unread
-                    || settings.is_final(found)
+                    || settings.is_final(&keys[index], found)
                 {
                     note_progress();
                 }
@@ -200,10 +204,10 @@ impl Reader {
         }
     }
 
-    fn is_done(&self, settings: ReadBack) -> bool {
-        self.found
-            .iter()
-            .all(|found| settings.is_final(*found) || (*found == KeyStatus::Unread && !self.must_serve))
+    fn is_done(&self, keys: &[StoredKey], settings: ReadBack) -> bool {
+        keys.iter().zip(&self.found).all(|(key, found)| {
+            settings.is_final(key, *found) || (*found == KeyStatus::Unread && !self.must_serve)
+        })
     }
 
     fn record(&self, keys: &[StoredKey]) -> PreloadReads {
@@ -228,10 +232,12 @@ mod tests {
     use std::sync::atomic::AtomicU32;
     use std::sync::atomic::Ordering::Relaxed;
 
+    use ordalia_history::EventType;
     use ordalia_node::ErrorReply;
     use serde_json::json;
 
     use super::*;
+    use crate::load::preload::old_keys::WrittenKeys;
     use crate::target::BoxedFuture;
 
     /// A node that stores only key 1, and whose reply depends on how many reads it has received.
@@ -319,6 +325,18 @@ mod tests {
         let settings =
             ReadBack { timeout: hour, progress_timeout: hour, missing_keys: MissingKeyPolicy::Final };
         assert!(second_node_with(settings, late, true).await.lost.is_some());
+    }
+
+    #[tokio::test]
+    async fn a_key_of_an_earlier_transaction_may_always_be_stale() {
+        let mut written = WrittenKeys::default();
+        written.note(&Body::new(&json!({"type": "txn", "txn": [["w", 7, 1]]})), EventType::Ok, &(1..2));
+        let key = StoredKey::Old(Box::new(written.into_sample([].iter()).remove(0)));
+        let late = |reads| Reply::Response(Body::new(&json!({"type": "txn_ok", "txn": [["r", 7, reads]]})));
+        let hour = Duration::from_secs(3_600);
+        let settings =
+            ReadBack { timeout: hour, progress_timeout: hour, missing_keys: MissingKeyPolicy::Final };
+        assert_eq!(settings.run(&[key], &mut [reader(1, late, true)]).await.nodes[0].lost, None);
     }
 
     #[tokio::test]
