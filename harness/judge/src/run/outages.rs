@@ -10,6 +10,7 @@ use ordalia_history::verdict::{Interval, Judgement, Message, OperationSource, me
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome};
 use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_ENDED, CLIENT_EXCEPTION, Programs};
 
+use super::blame::is_significantly_stalled;
 use super::capacity::{STORE_FULL, means_full};
 use super::recorded_run::StreamedRun;
 
@@ -31,7 +32,7 @@ pub(super) fn judge_outages(run: &StreamedRun<'_>, judgement: &mut Judgement) {
             continue;
         }
         let Some(quiet_ns) = quiet_before(&run.history.faults(), wait.waited_until_ns) else { continue };
-        if was_stalled(run, &quiet_ns) {
+        if is_significantly_stalled(run.info, Interval { start_ns: quiet_ns.start, end_ns: quiet_ns.end }) {
             continue;
         }
         if let Some(writes) = unserved_writes(run.history, &quiet_ns, limit_ns, None) {
@@ -59,12 +60,6 @@ pub(super) fn judge_outages(run: &StreamedRun<'_>, judgement: &mut Judgement) {
             }
         }
     }
-}
-
-/// Returns whether the controller was stalled for much of a period, in which case the nodes probably were too.
-fn was_stalled(run: &StreamedRun<'_>, period_ns: &Range<u64>) -> bool {
-    let stalled_ns = run.info.stalled_ns(Interval { start_ns: period_ns.start, end_ns: period_ns.end });
-    stalled_ns >= period_ns.end.saturating_sub(period_ns.start) / 4
 }
 
 /// Returns the nodes that are expected to accept writes: those that acknowledged one before the first fault. Returns no

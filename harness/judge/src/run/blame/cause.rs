@@ -25,6 +25,12 @@ const STALL_REACH: u64 = 4;
 /// The minimum stall that can excuse a missed deadline. Shorter stalls occur on any busy machine.
 const LONG_STALL_NS: u64 = 1_000 * MS;
 
+/// Returns whether the controller was stalled for much of `window`, in which case the nodes probably were too.
+pub fn is_significantly_stalled(info: &RunInfo, window: Interval) -> bool {
+    let stalled_ns = info.stalled_ns(window);
+    stalled_ns > 0 && stalled_ns.saturating_mul(STALL_REACH) >= window.end_ns.saturating_sub(window.start_ns)
+}
+
 /// Why the system is not to blame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Cause {
@@ -139,11 +145,8 @@ impl<'a> CauseEvidence<'a> {
         op.latency_ns().is_some_and(|latency_ns| latency_ns >= self.timeout_ns())
     }
 
-    /// Returns whether the controller was stalled for a significant fraction of `window`.
     pub fn is_significantly_stalled(&self, window: Interval) -> bool {
-        let stalled_ns = self.info.stalled_ns(window);
-        stalled_ns > 0
-            && stalled_ns.saturating_mul(STALL_REACH) >= window.end_ns.saturating_sub(window.start_ns)
+        is_significantly_stalled(self.info, window)
     }
 
     /// Returns whether the controller was stalled for much of the liveness probe, which runs after the history ends.

@@ -9,7 +9,7 @@ mod cause;
 #[cfg(test)]
 mod tests;
 
-pub use cause::CONTROLLER_STALLED;
+pub use cause::{CONTROLLER_STALLED, is_significantly_stalled};
 use cause::{Cause, CauseEvidence, MissingResponses};
 use ordalia_history::verdict::wording::span;
 use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
