@@ -423,8 +423,12 @@ impl Test<'_> {
         world.check_clocks()?;
         drop(service);
         recorder.sync().map_err(recording(&path))?;
+        self.collect_node_records(world, recorder.now_ns())?;
+        outcome
+    }
 
-        // Collect the events and assertions that the nodes have written.
+    /// Collects the events and assertions that the nodes have written.
+    fn collect_node_records(&mut self, world: &World<'_>, now_ns: u64) -> Result<(), RunError> {
         world.output.flush().map_err(recording(self.directory.root()))?;
         merge_node_events(&self.directory, &self.info.deaths)?;
         // Read the assertions where the nodes have written them, because the copies lack the marks of shared files.
@@ -434,10 +438,10 @@ impl Test<'_> {
             &self.directory
         };
         let redactor = world.redactor.for_data(MIN_BYTES_IN_JSON);
-        let (assertions, violated) = read_assertions(written, self.info.nodes, recorder.now_ns(), &redactor)?;
+        let (assertions, violated) = read_assertions(written, self.info.nodes, now_ns, &redactor)?;
         self.info.assertions = assertions;
         self.info.findings.extend(violated);
-        outcome
+        Ok(())
     }
 
     /// Records the nodes that exited on their own.
