@@ -7,7 +7,7 @@ const flags = ["--headless", "--disable-gpu", "--no-first-run", "--disable-backg
   "--disable-dev-shm-usage", "--remote-debugging-pipe", `--user-data-dir=${mkdtempSync("profile-")}`, ...(process.getuid() ? [] : ["--no-sandbox"])];
 const browser = spawn("chromium", flags, { stdio: ["ignore", "ignore", "ignore", "pipe", "pipe"] });
 const waiting = new Map();
-let count = 0, unread = "", sessionId;
+let count = 0, unread = "", sessionId, address;
 
 /** Errors of scripts, and requests that leave the machine. */
 export const problems = [];
@@ -15,6 +15,7 @@ export const problems = [];
 function receive({ id, method, params, result, error }) {
   if (error) throw new Error(error.message);
   waiting.get(id ?? method)?.(result);
+  if (method === "Page.frameNavigated") address = params.frame.url;
   if (method === "Runtime.exceptionThrown") problems.push(params.exceptionDetails.exception.description);
   if (method === "Runtime.consoleAPICalled") problems.push(`console.${params.type}`);
   if (method === "Log.entryAdded" && params.entry.level === "error") problems.push(params.entry.text);
@@ -26,14 +27,18 @@ browser.stdio[4].setEncoding("utf8").on("data", (text) => {
   unread = messages.pop();
   messages.forEach((message) => receive(JSON.parse(message)));
 });
-// This only ends a test that would hang.
-setTimeout(() => { throw new Error("the browser does not answer"); }, 900_000).unref();
 
-export const event = (name) => new Promise((resolve) => waiting.set(name, resolve));
+/** Waits for an event or a response. The time limit only ends a test that would hang, and says where. */
+export function event(name, what = name) {
+  const { promise, resolve, reject } = Promise.withResolvers();
+  const timer = setTimeout(() => reject(new Error(`the browser does not answer ${what} at ${address}`)), 180_000);
+  waiting.set(name, resolve);
+  return promise.finally(() => clearTimeout(timer));
+}
 
 export function send(method, params = {}) {
   browser.stdio[3].write(`${JSON.stringify({ id: ++count, method, params, sessionId })}\0`);
-  return event(count);
+  return event(count, `${method} ${params.expression ?? ""}`);
 }
 
 /** The value of an expression in the page, when it has been drawn. */
