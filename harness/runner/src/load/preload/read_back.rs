@@ -216,11 +216,12 @@ impl Reader {
             let (first, _) = chosen.next()?;
             Some(PreloadKeys { first: first.name(), count: 1 + chosen.count() as u64 })
         };
+        let unread = if self.must_serve { with(KeyStatus::Unread) } else { None };
         PreloadReads {
             node: self.node.to_string(),
             lost: with(KeyStatus::Lost),
             changed: with(KeyStatus::Changed),
-            unread: with(KeyStatus::Unread).filter(|_| self.must_serve).map_or(0, |keys| keys.count),
+            unread: unread.map_or(0, |keys| keys.count),
             last_error: self.last_error.clone(),
         }
     }
