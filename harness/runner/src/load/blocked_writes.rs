@@ -217,9 +217,9 @@ impl Load<'_> {
         patience: Duration,
     ) -> Option<Finding> {
         if !self.availability.borrow().has_write_since(0) {
-            // A repeated `cas` would get a response without writing.
+            // A repeated `cas` or `delete` would get a response without writing.
             let is_write = |request: &&Body| {
-                request.kind() != "cas"
+                !["cas", "delete"].contains(&request.kind())
                     && !only_reads(request.kind(), request.get("txn").unwrap_or(&Value::Null))
             };
             return self.explain_missing_writes(served.values().find(is_write)?, patience).await;

@@ -65,6 +65,12 @@ class Handler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body.encode())
 
+    def do_DELETE(self):
+        with lock:
+            if self.path in values and mode == "breaks" and is_worn(self.path):
+                return self.respond(503)
+            self.respond(404 if values.pop(self.path, None) is None else 200)
+
     def do_GET(self):
         with lock:
             self.respond(200 if self.path in values else 404, values.get(self.path, ""))
