@@ -84,6 +84,7 @@ fn remove_evidence(requirement: &Requirement, run: &mut SimRun, budget: &mut Bud
         | Requirement::Effect(_)
         | Requirement::LargeValues
         | Requirement::OldProcess
+        | Requirement::OldKeys
         | Requirement::Compaction
         | Requirement::TornWrite
         | Requirement::RestartAfterDiskError

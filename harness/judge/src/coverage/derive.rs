@@ -319,6 +319,9 @@ fn add_optional(info: &RunInfo, entries: &mut Vec<CoverageEntry>) {
     if info.target_file.is_some() {
         optional.push(Requirement::OldProcess);
     }
+    if info.earlier_tests.is_some() {
+        optional.push(Requirement::OldKeys);
+    }
     if info.has_compacted.is_some() {
         optional.extend([Requirement::TornWrite, Requirement::Compaction]);
     }

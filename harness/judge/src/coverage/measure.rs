@@ -173,6 +173,10 @@ impl RunEvidence<'_> {
             }
             Requirement::LargeValues => entry.observed = u64::from(self.has_large_values),
             Requirement::OldProcess => entry.observed = u64::from(self.process_age_ns >= OLD_PROCESS_NS),
+            Requirement::OldKeys => {
+                entry.observed =
+                    u64::from(info.preload_check.as_ref().is_some_and(|check| check.has_old_keys))
+            }
             Requirement::Compaction => entry.observed = u64::from(info.has_compacted == Some(true)),
             Requirement::TornWrite => entry.observed = torn_writes(self.run.faults),
             Requirement::RestartAfterDiskError => entry.observed = self.faults.restarted_disk_errors(),

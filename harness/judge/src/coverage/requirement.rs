@@ -65,6 +65,8 @@ pub enum Requirement {
     LargeValues,
     /// A process ran under load for at least a minute.
     OldProcess,
+    /// A test on a kept cluster read back keys that the load of an earlier test had written.
+    OldKeys,
     /// A running node removed, replaced or shortened a data file.
     Compaction,
     /// A power loss kept only the beginning of a write.
@@ -135,6 +137,7 @@ impl fmt::Display for Requirement {
             Self::Effect(name) => f.write_str(name),
             Self::LargeValues => f.write_str("large values"),
             Self::OldProcess => f.write_str("processes that run for a minute or longer"),
+            Self::OldKeys => f.write_str("the keys of earlier tests"),
             Self::Compaction => f.write_str(
                 "compaction (no data file was rewritten or rotated; lower the system's threshold for that)",
             ),

@@ -66,7 +66,9 @@ pub(super) fn tested(entries: &[CoverageEntry], totals: Option<(u64, u64)>, miss
             }
             Requirement::Fault(fault) if totals.is_some() => faults.push(format!("{fault} {observed}")),
             Requirement::Fault(fault) => faults.push(fault.to_string()),
-            Requirement::TriggeredFault(Some(_)) => phrases.push(requirement.to_string()),
+            Requirement::TriggeredFault(Some(_)) | Requirement::OldKeys => {
+                phrases.push(requirement.to_string())
+            }
             Requirement::Role(name) => roles.push(name.as_str()),
             Requirement::Responses(name) if !operations.contains(&name.as_str()) => operations.push(name),
             _ => {}

@@ -108,7 +108,7 @@ mod tests {
     }
 
     fn with_reads(reads: PreloadReads, allows_loss: bool) -> Verdict {
-        verdict(Some(PreloadCheck { keys: 2, allows_loss, unread: 0, nodes: vec![reads] }))
+        verdict(Some(PreloadCheck { keys: 2, allows_loss, nodes: vec![reads], ..PreloadCheck::default() }))
     }
 
     fn one_key() -> PreloadKeys {

@@ -26,8 +26,6 @@ use crate::guest::{Guest, NoClock, Outcome, Pace};
 
 /// The most tests on one cluster. This bounds its data and its logs, and the time that it takes to repeat them all.
 const MAX_TESTS: usize = 10;
-/// A test with longer values, in bytes, leaves so much data that later recoveries would outlast the measured timing.
-const MAX_VALUE_BYTES: u64 = 4_000;
 /// Each test's keys begin at a multiple of this number.
 const KEY_BLOCK: u64 = 1_000;
 
@@ -93,7 +91,7 @@ impl Keeper {
         if let Some(cluster) = idle.filter(|cluster| cluster.suits(test.settings(), needed, pace)) {
             return Ok(Some(cluster));
         }
-        if !leaves_usable_cluster(test.settings()) {
+        if !test.settings().leaves_usable_cluster() {
             return Ok(None);
         }
         // If the clock is impossible, so is the test's own, which then says why.
@@ -106,11 +104,6 @@ impl Keeper {
         // Stopping a cluster takes a while, so the lock is released first.
         drop(state);
     }
-}
-
-/// Whether a cluster is as good as new after this test has passed.
-fn leaves_usable_cluster(settings: &TestSettings) -> bool {
-    !settings.has_lasting_fault() && settings.plan.value_size.is_none_or(|size| size.max <= MAX_VALUE_BYTES)
 }
 
 impl Cluster {
@@ -287,7 +280,7 @@ impl RealTest {
             verdict.is_some_and(|verdict| verdict.valid == Verdict::Valid || verdict.coverage().is_thin);
         let is_usable = cluster.first_key.is_some()
             && cluster.earlier.len() < MAX_TESTS
-            && leaves_usable_cluster(self.settings());
+            && self.settings().leaves_usable_cluster();
         match &self.keeper {
             Some(keeper) if has_passed && is_usable => {
                 keeper.offer(cluster);

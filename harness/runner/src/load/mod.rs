@@ -33,7 +33,7 @@ use crate::load::backoff::{Backoff, OUTAGE_PAUSE_NS};
 use crate::load::blocked_writes::NotedWrites;
 use crate::load::clients::{Clients, Job, TaskResult};
 use crate::load::counts::Counts;
-use crate::load::preload::old_keys::WrittenKeys;
+use crate::load::preload::old_keys::{OldKey, WrittenKeys};
 use crate::world::World;
 use crate::world::kept::Legacy;
 use crate::world::monitor::SharedView;
@@ -342,13 +342,13 @@ impl Load<'_> {
         }
     }
 
-    /// Adds what this test has shown to the legacy of its cluster.
-    pub(crate) fn bequeath(&mut self, legacy: &mut Legacy) {
-        let Some(keys) = self.written_keys.take() else { return };
+    /// Adds what this test has shown to the legacy of its cluster. Returns a sample of its keys, which have yet to be confirmed.
+    pub(crate) fn bequeath(&mut self, legacy: &mut Legacy) -> Vec<OldKey> {
+        let Some(keys) = self.written_keys.take() else { return Vec::new() };
         for (kind, request) in std::mem::take(&mut self.writes.served) {
             legacy.served.entry(kind).or_insert(request);
         }
-        legacy.sample = keys.into_sample(legacy.served.values());
+        keys.into_sample(legacy.served.values())
     }
 
     fn follow(&mut self, signal: LoadSignal) {

@@ -214,7 +214,7 @@ impl<'a> Engine<'a> for ProcessEngine<'_, '_, 'a> {
             let lost = Box::pin(self.load.find_lost_service(served, info.probe.as_ref(), patience)).await;
             info.findings.extend(lost);
         }
-        self.load.bequeath(&mut self.test.legacy);
+        self.test.sample = self.load.bequeath(&mut self.test.legacy);
         if !self.load.timeouts.has_responses {
             info.unresponsive = world.unresponsive_to(&info.retries).await;
         }

@@ -43,7 +43,7 @@ use crate::load::Load;
 use crate::load::backoff::Backoff;
 use crate::load::blocked_writes::NotedWrites;
 use crate::load::clients::Clients;
-use crate::load::preload::old_keys::WrittenKeys;
+use crate::load::preload::old_keys::{OldKey, WrittenKeys};
 use crate::placement::{MIN_BYTES_IN_JSON, redact_logs};
 use crate::recording::journal::Journal;
 use crate::recording::logs::compact_logs;
@@ -78,6 +78,8 @@ struct Test<'a> {
     /// How long the preload has tried in vain to get its first write accepted.
     refused_preload: Duration,
     legacy: Legacy,
+    /// Keys that this test has written, and that may join the legacy.
+    sample: Vec<OldKey>,
     /// The number of operations in the load phase.
     invoked: u64,
     /// See [`RecordedTest::key_limit`].
@@ -170,6 +172,7 @@ pub async fn run_created<'t>(
         live_check: None,
         refused_preload: Duration::ZERO,
         legacy: Legacy::default(),
+        sample: Vec::new(),
         invoked: 0,
         key_limit: None,
         has_healed: watch::Sender::default(),
@@ -317,11 +320,15 @@ impl Test<'_> {
         Ok(())
     }
 
+    /// Whether a later test is meant to use the cluster.
+    fn hands_over_cluster(&self) -> bool {
+        self.settings.cluster.is_some() && self.settings.leaves_usable_cluster()
+    }
+
     /// Whether a later test may use the cluster, as far as the runner can tell. The verdict must allow it too.
     fn may_keep(&self, world: &World<'_>) -> bool {
         let info = &self.info;
-        self.settings.cluster.is_some()
-            && !self.settings.has_lasting_fault()
+        self.hands_over_cluster()
             && !*self.interrupt.borrow()
             && !self.observer.is_out_of_time()
             && info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty())
@@ -624,7 +631,7 @@ impl Test<'_> {
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
             writes: NotedWrites::default(),
-            written_keys: self.settings.cluster.is_some().then(WrittenKeys::default),
+            written_keys: self.hands_over_cluster().then(WrittenKeys::default),
             invoked: 0,
             targeted: 0,
             largest_value_bytes: 0,
@@ -646,6 +653,7 @@ impl Test<'_> {
             drop(engine);
             self.read_preload(world).await?;
             self.check_stability(world).await;
+            self.confirm_sample(world).await;
             Ok(())
         });
 

@@ -12,7 +12,6 @@ use super::refusals::FIRST_WRITE_NOTICE;
 use crate::load::preload::read_back::{MissingKeyPolicy, ReadBack, Reader, StoredKey};
 use crate::load::preload::{PreloadError, Preloader};
 use crate::world::World;
-use crate::world::kept::Legacy;
 use crate::{RunError, lock};
 
 /// The minimum timeout of a preload request. Preloaded values are larger than the workload's.
@@ -25,33 +24,43 @@ const SAMPLED_KEYS: usize = 8;
 const READERS: usize = 8;
 
 impl Test<'_> {
-    /// Writes the preload that the plan requests. On a kept cluster, which has it already, adds the previous test's keys to it.
+    /// Writes the preload that the plan requests, unless a kept cluster has it already.
     pub(super) async fn preload(&mut self, world: &World<'_>) -> Result<(), RunError> {
         if self.settings.plan.has_preload() && world.earlier_tests == 0 {
             self.legacy.stored = self.load_data(world).await?;
         }
-        let once = ReadBack {
-            timeout: self.preload_timeout(),
-            progress_timeout: Duration::ZERO,
-            missing_keys: MissingKeyPolicy::Final,
-        };
-        let has_replicas = self.info.preload_error.is_none() && world.for_clients.len() > 1;
-        let Legacy { stored, sample, .. } = &mut self.legacy;
-        let read = async {
-            if has_replicas && !stored.is_empty() {
-                wait_for_replicas(world, stored, once).await;
+        if self.info.preload_error.is_none() && world.for_clients.len() > 1 && !self.legacy.stored.is_empty()
+        {
+            let once = self.single_read();
+            tokio::select! {
+                biased;
+                Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
+                () = wait_for_replicas(world, &self.legacy.stored, once) => {}
             }
-            if !sample.is_empty() {
-                let keys = sample.drain(..).map(|key| StoredKey::Old(Box::new(key))).collect();
-                stored.extend(once.confirm(keys, &mut optional_readers(world)).await);
-            }
-        };
+        }
+        Ok(())
+    }
+
+    /// Leaves those of this test's sampled keys to the later tests that have their values now.
+    pub(super) async fn confirm_sample(&mut self, world: &World<'_>) {
+        if self.sample.is_empty() || !self.may_keep(world) {
+            return;
+        }
+        let keys = self.sample.drain(..).map(|key| StoredKey::Old(Box::new(key))).collect();
+        let (once, mut readers) = (self.single_read(), optional_readers(world));
         tokio::select! {
             biased;
             Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
-            () = read => {}
+            confirmed = once.confirm(keys, &mut readers) => self.legacy.stored.extend(confirmed),
         }
-        Ok(())
+    }
+
+    fn single_read(&self) -> ReadBack {
+        ReadBack {
+            timeout: self.preload_timeout(),
+            progress_timeout: Duration::ZERO,
+            missing_keys: MissingKeyPolicy::Final,
+        }
     }
 
     /// Returns the keys whose writes were acknowledged.

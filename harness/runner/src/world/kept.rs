@@ -13,7 +13,6 @@ use ordalia_supervisor::InterceptOptions;
 use serde::{Deserialize, Serialize};
 
 use super::World;
-use crate::load::preload::old_keys::OldKey;
 use crate::load::preload::read_back::StoredKey;
 use crate::placement::MachineRequest;
 use crate::target::NodeEnvironment;
@@ -27,6 +26,8 @@ const LASTING_EFFECTS: [FaultEffect; 5] = [
     FaultEffect::ChangesVersion,
     FaultEffect::Byzantine,
 ];
+/// A test with longer values, in bytes, leaves so much data that later recoveries would outlast the measured timing.
+const MAX_VALUE_BYTES: u64 = 4_000;
 
 /// The settings of a cluster that several tests share.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -50,8 +51,6 @@ pub struct KeptCluster<'t> {
 pub(crate) struct Legacy {
     /// The preload, and keys of earlier tests. Every test reads them back.
     pub stored: Vec<StoredKey>,
-    /// Keys of the latest test, whose values the next one has yet to confirm.
-    pub sample: Vec<OldKey>,
     /// The first successful request of each [type](ordalia_history::verdict::probe_kind) that can be repeated.
     pub served: BTreeMap<&'static str, Body>,
 }
@@ -68,10 +67,11 @@ impl KeptCluster<'_> {
 }
 
 impl TestSettings {
-    /// Whether a fault of this test may leave its cluster different from a healthy one.
-    pub fn has_lasting_fault(&self) -> bool {
+    /// Whether a cluster is as good as new after this test has passed.
+    pub fn leaves_usable_cluster(&self) -> bool {
         let mut effects = self.schedule.faults.iter().flat_map(|timed| timed.fault.effects());
-        effects.any(|effect| LASTING_EFFECTS.contains(effect))
+        !effects.any(|effect| LASTING_EFFECTS.contains(effect))
+            && self.plan.value_size.is_none_or(|size| size.max <= MAX_VALUE_BYTES)
     }
 }
 

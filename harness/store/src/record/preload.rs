@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 pub struct PreloadCheck {
     /// The number of keys whose write was acknowledged.
     pub keys: u64,
+    /// Whether some of them are from the loads of earlier tests.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_old_keys: bool,
     /// Whether the system may be allowed to lose an acknowledged write, as under a custom model. It is never allowed to
     /// change a value.
     pub allows_loss: bool,

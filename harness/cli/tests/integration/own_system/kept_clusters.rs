@@ -64,7 +64,8 @@ fn starts_after_cleanup(here: &Path) -> usize {
 fn the_tests_of_a_search_share_a_cluster_unless_the_user_limits_the_keys() {
     for (flags, starts) in [("", 1), ("--set max-writes-per-key=1000", 3)] {
         let directory = store();
-        expect_in(directory.path(), &format!("{SEARCH} {flags}"), 0, "no violation in 3 tests");
+        let output = expect_in(directory.path(), &format!("{SEARCH} {flags}"), 0, "no violation in 3 tests");
+        assert_eq!(output.contains("the keys of earlier tests"), starts == 1, "{output}");
         assert_eq!(starts_after_cleanup(directory.path()), starts, "{flags}");
     }
 }
@@ -160,6 +161,12 @@ fn the_keys_of_earlier_tests_are_read_back() {
         "from earlier tests had been lost or replaced at n1",
     );
     assert_same_verdict_again(&directory.path().join("results/latest"));
+}
+
+#[needs("python3")]
+#[test]
+fn keys_that_vanish_between_two_tests_are_lost() {
+    expect_in(store().path(), &format!("{SEARCH} --mode forgets"), 1, "from earlier tests had been lost");
 }
 
 /// A stage waits for at least 15 s before it gives up on the cluster.

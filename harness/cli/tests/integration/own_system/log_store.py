@@ -18,12 +18,14 @@ MODE is "correct", or one of these:
 - "breaks": responds with an error to every write from then on.
 - "loses-cas": responds with an error to every cas that matches from then on.
 - "compacts": drops the overwritten keys of earlier tests at each write from then on.
+- "forgets": drops all keys between two tests, which it tells by their run directories.
 - "freezes": never responds to a write until it has restarted.
 - "small": is out of space once its log has 200 records.
 - "sluggish-key": takes two seconds for each write to its first key, except for the first one.
 """
 
 import collections
+import glob
 import os
 import re
 import sys
@@ -42,6 +44,7 @@ if mode == "hang" and is_restart:
     lock.acquire()
 started = time.monotonic()
 writes = collections.Counter()
+runs = set()
 
 
 def number(key):
@@ -64,6 +67,13 @@ class Handler(BaseHTTPRequestHandler):
         self.send_header("Content-Length", len(body))
         self.end_headers()
         self.wfile.write(body.encode())
+
+    def parse_request(self):
+        with lock:
+            if mode == "forgets" and (begun := set(glob.glob("results/*/*/run.json")) - runs):
+                runs.update(begun)
+                values.clear()
+        return super().parse_request()
 
     def do_DELETE(self):
         with lock:

@@ -11,12 +11,8 @@ use ordalia_history::{EventType, Value};
 use ordalia_node::Body;
 use serde_json::json;
 
-use crate::load::longest_string;
-
 /// Only a test's first keys are followed, which bounds the memory.
 const MAX_KEYS: usize = 1_000;
-/// A cluster with longer values, in bytes, is not kept.
-const MAX_VALUE_BYTES: u64 = 4_000;
 /// A sample has so many of the keys with the most writes, and as many of those with the fewest.
 const HALF_SAMPLE: usize = 6;
 
@@ -109,10 +105,10 @@ impl WrittenKeys {
             written.is_contested = matches!(change, Change::Set(_)) && time_ns.start < written.completed_ns;
             written.completed_ns = time_ns.end;
             // A write with an unknown outcome may take effect at any later time.
-            let is_known = |value| outcome == EventType::Ok && longest_string(value) <= MAX_VALUE_BYTES;
+            let is_known = outcome == EventType::Ok;
             match change {
-                Change::Set(value) if is_known(value) => written.old.value = value.clone(),
-                Change::Append(value) if is_known(value) => match &mut written.old.value {
+                Change::Set(value) if is_known => written.old.value = value.clone(),
+                Change::Append(value) if is_known => match &mut written.old.value {
                     Value::Array(list) => list.push(value.clone()),
                     empty => *empty = json!([value]),
                 },

@@ -122,7 +122,14 @@ impl ReadBack {
             let is_done = unread == 0 && readers.iter().all(|reader| reader.is_done(keys, self));
             if settle.borrow().outcome(begun_ns, is_done).is_some() {
                 let nodes = readers.iter().map(|reader| reader.record(keys)).collect();
-                return PreloadCheck { keys: keys.len() as u64, allows_loss: false, unread, nodes };
+                let has_old_keys = keys.iter().any(|key| matches!(key, StoredKey::Old(_)));
+                return PreloadCheck {
+                    keys: keys.len() as u64,
+                    has_old_keys,
+                    allows_loss: false,
+                    unread,
+                    nodes,
+                };
             }
             let retry_ns = settle.borrow().retry_ns(now_ns());
             sleep_until(start + Duration::from_nanos(retry_ns)).await;
