@@ -135,7 +135,7 @@ fn a_used_cluster_that_stops_accepting_writes_is_a_violation() {
     let directory = store();
     let delete = "delete = { method = \"DELETE\", path = \"/{key}\" }\n[errors]";
     fs::write(directory.path().join("store.toml"), TARGET.replace("[errors]", delete)).unwrap();
-    let search = format!("{SEARCH} -w store --mode breaks --liveness 1s");
+    let search = format!("{SEARCH} -w plain-store --mode breaks --liveness 1s");
     expect_in(directory.path(), &search, 1, "that it had accepted in an earlier test");
 }
 
