@@ -52,7 +52,7 @@ def number(key):
 
 
 def is_worn(path):
-    numbers = [number(key) for key in [path, *values]]
+    numbers = [number(key) for key in [path, *values, *writes]]
     return max(numbers) - min(numbers) > 500
 
 
