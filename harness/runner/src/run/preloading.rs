@@ -41,13 +41,14 @@ impl Test<'_> {
         Ok(())
     }
 
-    /// Leaves those of this test's sampled keys to the later tests that have their values now.
+    /// Reads this test's sampled keys, and leaves the intact ones for the later tests to read back.
     pub(super) async fn confirm_sample(&mut self, world: &World<'_>) {
         if self.sample.is_empty() || !self.may_keep(world) {
             return;
         }
         let keys = self.sample.drain(..).map(|key| StoredKey::Old(Box::new(key))).collect();
-        let (once, mut readers) = (self.single_read(), optional_readers(world));
+        let once = self.single_read();
+        let mut readers = optional_readers(world);
         tokio::select! {
             biased;
             Ok(_) = self.interrupt.wait_for(|is_interrupted| *is_interrupted) => {}
