@@ -223,7 +223,7 @@ fn a_journal_cannot_name_a_directory_outside_of_the_results() {
     assert_eq!(fs::read_to_string(victim.join("run.json")).unwrap(), info);
 }
 
-/// It checks all tests of the file, but no run begins after the budget.
+/// It checks each cell of the file, but no run begins after the budget.
 #[second_tier]
 #[test]
 fn the_campaign_of_planted_bugs_is_possible() {

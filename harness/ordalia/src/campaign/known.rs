@@ -10,6 +10,18 @@ use crate::Error;
 use crate::catalog::RunnableTarget;
 use crate::run::{RealTest, SimTests};
 
+/// Checks that the faults of a plan fit into the schedule of each seed. One seed stands for all if their range is open, or if each
+/// samples its own faults: it then chooses among those that fit, which takes dozens of trial schedules.
+fn check_schedules(catalog: &Catalog, plan: &TestPlan) -> Result<(), Error> {
+    for seed in plan.seeds.iter() {
+        let test = RealTest::new(catalog, &plan.with_seed(seed), Path::new("results"))?;
+        if plan.seeds.open_start().is_some() || test.settings().has_sampled_kinds {
+            break;
+        }
+    }
+    Ok(())
+}
+
 impl ordalia_campaign::PlanCatalog for Catalog {
     fn defaults(&self, plan: &TestPlan) -> TestPlan {
         let Ok(entry) = self.startable_with(&plan.target, &plan.options) else { return TestPlan::default() };
@@ -22,13 +34,9 @@ impl ordalia_campaign::PlanCatalog for Catalog {
     }
 
     fn check(&self, plan: &TestPlan) -> Result<(), PlanError> {
-        let checked = if plan.seeds.open_start().is_some() { 1 } else { usize::MAX };
         let outcome = match plan.engine() {
             Engine::Sim => SimTests::new(self, plan).map(|_| ()),
-            // Each seed has its own fault schedule, and none of these may be empty.
-            Engine::Native | Engine::Deterministic => plan.seeds.iter().take(checked).try_for_each(|seed| {
-                RealTest::new(self, &plan.with_seed(seed), Path::new("results")).map(|_| ())
-            }),
+            Engine::Native | Engine::Deterministic => check_schedules(self, plan),
         };
         outcome.map_err(|failure| match failure {
             Error::Usage(error) => error,
