@@ -4,7 +4,7 @@
 //! groups, in which case a pass means little. A schedule therefore starts with an agenda, ordered by importance, and
 //! random faults fill the remaining time.
 
-use ordalia_node::NodeGroup;
+use ordalia_node::{NodeGroup, NodeId};
 
 use crate::fault::definition::TableRow;
 use crate::generate::rng::Rng;
@@ -56,6 +56,11 @@ impl Item {
     fn group<'s>(&self, cluster: &'s ClusterUnderTest) -> Option<&'s str> {
         let (position, _) = self.row_and_length?.0.group?;
         Some(&cluster.groups[position].name)
+    }
+
+    fn is_transient_error(&self) -> bool {
+        self.kind == FaultKind::Disk
+            && self.row_and_length.is_some_and(|(row, _)| is_transient_error(row.variant))
     }
 
     /// Whether the verdict requires this item.
@@ -113,6 +118,12 @@ pub(super) fn items(
     }
     if let Some(blackout) = blackout {
         restart_after_disk_errors(&mut items, &blackout, selection);
+        if selection.is_hurried() && timing.failover_ms.is_none() && cluster.groups.len() < 2 {
+            // Each node has its own data, and those with few keys may not write at all during the fault.
+            for item in items.iter_mut().filter(|item| item.is_transient_error()) {
+                item.targets = Some(Targets::Nodes(NodeId::all(cluster.size())));
+            }
+        }
     }
     if !has_presets || !selection.is_sampled {
         items.extend(group_items(cluster, selection, unit_ms, rng));
@@ -136,9 +147,7 @@ fn blackout(table: &FaultTable) -> Option<Item> {
 /// [hurried](FaultSelection::is_hurried) test gets one after every error, before a compaction can repair the damage.
 fn restart_after_disk_errors(items: &mut Vec<Item>, blackout: &Item, selection: &FaultSelection) {
     for position in (0..items.len()).rev() {
-        let Item { kind, row_and_length, .. } = &items[position];
-        if *kind == FaultKind::Disk && row_and_length.is_some_and(|(row, _)| is_transient_error(row.variant))
-        {
+        if items[position].is_transient_error() {
             items.insert(position + 1, blackout.clone());
             if !selection.is_hurried() {
                 return;

@@ -550,6 +550,21 @@ fn searching(faults: &str, failover_ms: u64) -> FaultSelection {
 }
 
 #[test]
+fn required_disk_errors_hit_every_node_of_a_cluster_without_failover() {
+    let selection = FaultSelection {
+        timing: Some(SystemTiming { failover_ms: None, ..SystemTiming::default() }),
+        needs_failover: false,
+        ..searching("disk:failed-write,disk:failed-sync,power-loss:all", 0)
+    };
+    for seed in 0..20 {
+        let faults = generate(seed, 3, 30_000, &selection).faults;
+        let errors = faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Disk).take(2);
+        let all = Targets::Nodes(NodeId::all(3));
+        assert_eq!(Vec::from_iter(errors.map(|timed| timed.fault.targets())), [Some(&all); 2], "seed {seed}");
+    }
+}
+
+#[test]
 fn hurried_test_needs_only_a_short_load() {
     let selection = searching("kill,restart-all,power-loss", 300);
     let agenda_ms = needed_ms(&ClusterUnderTest::electing(3), &selection).agenda_ms;
