@@ -177,6 +177,19 @@ fn all_commands_resolve_the_same_test() {
 }
 
 #[test]
+fn a_time_limit_leaves_no_randomized_test_without_faults() {
+    let directory = results();
+    let target = target(directory.path(), "durable", "durable = true", QUICK);
+    let given = TestPlan { target, randomize: true, ..plan(&[("time-limit", "10s")]) };
+    let catalog = catalog();
+    // Consecutive seeds take turns with the nine leads, three of which have variants that `all` does not include.
+    for seed in 0..9 {
+        let test = RealTest::new(&catalog, &given.with_seed(seed), directory.path()).unwrap();
+        assert!(!test.settings().schedule.faults.is_empty(), "seed {seed}");
+    }
+}
+
+#[test]
 fn a_comparison_samples_the_faults_that_both_sides_tolerate() {
     let sides = ["raft-kv", "raft-kv --reads lease"].map(str::to_owned);
     let real = plan(&[("time-limit", "30s")]);

@@ -44,18 +44,21 @@ impl<'a> ToleratedFaults<'a> {
 
     /// Whether a schedule can be generated from this fault alone.
     pub fn has(&self, name: &str) -> bool {
-        self.fits(&TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() }, 0)
+        self.generator().generate(&self.with_only(name), 0).is_ok()
     }
 
-    /// Whether a seed has a schedule with the faults of a plan.
+    /// Whether a seed has a schedule with the faults of a plan, which may name [optional](Self::has_optional) variants.
     pub fn fits(&self, plan: &TestPlan, seed: u64) -> bool {
-        self.generator().generate(plan, seed).is_ok()
+        Generator { cluster: &self.unrestricted, is_sampled: true }.generate(plan, seed).is_ok()
     }
 
     /// Like [`has`](Self::has), for a variant that `all` does not include, but that the target tolerates.
     pub fn has_optional(&self, name: &str) -> bool {
-        let alone = TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() };
-        Generator { cluster: &self.unrestricted, is_sampled: true }.generate(&alone, 0).is_ok()
+        self.fits(&self.with_only(name), 0)
+    }
+
+    fn with_only(&self, name: &str) -> TestPlan {
+        TestPlan { faults: Some(name.to_owned()), ..self.plan.clone() }
     }
 
     fn generator(&self) -> Generator<'_> {
