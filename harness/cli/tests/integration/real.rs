@@ -16,7 +16,7 @@ fn with_system(args: &[&str]) -> (i32, String) {
 /// Kills and pauses servers, and expects linearizable registers and successful operations of every kind.
 fn test_kills_and_pauses(system: &str) {
     let results = results();
-    let args = ["run", system, "-t", "4s", "-r", "100", "-c", "5", "--faults", "kill,pause", "--seed", "3"];
+    let args = ["run", system, "-t", "10s", "-r", "100", "-c", "5", "--faults", "kill,pause", "--seed", "3"];
     let directory = results.path().to_str().unwrap();
     let rest = ["--fault-interval", "1s", "--client-timeout", "3s", "--plain", "--results", directory];
     let (status, said) = with_system(&[&args[..], &rest].concat());
