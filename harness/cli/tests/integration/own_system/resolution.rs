@@ -180,13 +180,20 @@ fn all_commands_resolve_the_same_test() {
 fn a_time_limit_leaves_no_randomized_test_without_faults() {
     let directory = results();
     let target = target(directory.path(), "durable", "durable = true", QUICK);
-    let given = TestPlan { target, randomize: true, ..plan(&[("time-limit", "10s")]) };
     let catalog = catalog();
+    let test = |limit, seed| {
+        let given = TestPlan { target: target.clone(), randomize: true, ..plan(&[("time-limit", limit)]) };
+        RealTest::new(&catalog, &given.with_seed(seed), directory.path())
+    };
     // Consecutive seeds take turns with the nine leads, three of which have variants that `all` does not include.
-    for seed in 0..9 {
-        let test = RealTest::new(&catalog, &given.with_seed(seed), directory.path()).unwrap();
-        assert!(!test.settings().schedule.faults.is_empty(), "seed {seed}");
+    for limit in ["10s", "2s"] {
+        for seed in 0..9 {
+            let test = test(limit, seed).unwrap();
+            assert!(!test.settings().schedule.faults.is_empty(), "seed {seed} in {limit}");
+        }
     }
+    let error = test("100ms", 0).err().expect("no fault fits").to_string();
+    assert!(error.contains("a longer time limit"), "{error}");
 }
 
 #[test]

@@ -167,6 +167,12 @@ impl<'a> ToleratedFaults<'a> {
             .collect()
     }
 
+    /// Like [`names`](Self::names), but with the faults that the time limit leaves no room for.
+    pub fn names_without_time_limit(&self) -> Vec<String> {
+        let unlimited = TestPlan { time_limit: None, ..self.plan.clone() };
+        ToleratedFaults::within(self.target, self.unrestricted.clone(), self.nodes, &unlimited).names()
+    }
+
     /// For each kind whose name stands for a list of variants, returns the names of those that are possible. Clock faults run in
     /// the background, where all variants fit into one test.
     pub fn variants(&self) -> BTreeMap<String, Vec<String>> {

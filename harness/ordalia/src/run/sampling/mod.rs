@@ -107,8 +107,7 @@ impl TestSpace {
             space.impossible_faults = allowed.impossible();
             // A fault is still a goal if the time limit leaves no room for it.
             if plan.time_limit.is_some() {
-                let unlimited = TestPlan { time_limit: None, ..plan.clone() };
-                let mut lost = ToleratedFaults::new(target.as_ref(), &entry, &unlimited).names();
+                let mut lost = allowed.names_without_time_limit();
                 lost.retain(|name| !space.faults.contains(name));
                 space
                     .left_out
@@ -236,19 +235,23 @@ fn sample_faults(plan: &mut TestPlan, allowed: &ToleratedFaults<'_>, seed: u64) 
     let sampled = draws.pick("lead", &kinds);
     let has_turn = |lead: &&Lead| lead.focus != Focus::Outage && (!is_kind(lead) || sampled == Some(lead));
     let turns = Vec::from_iter(leads.all.iter().filter(has_turn));
-    let lead = turns[(seed % turns.len() as u64) as usize];
-    let needs = leads.with_outages(lead);
+    let turn = (seed % turns.len() as u64) as usize;
 
-    let names = kinds.iter().map(|kind| &kind.name).filter(|name| is_kind(lead) && !needs.contains(name));
-    let added = names.filter(|name| draws.index(name, 2) == 0);
-    plan.faults = Some(fault_list(needs.iter().chain(added)));
-    if !allowed.has_room(&needs, plan, seed) {
-        plan.faults = Some(fault_list(&needs));
+    for lead in turns[turn..].iter().chain(&turns[..turn]) {
+        let needs = leads.with_outages(lead);
+        let names = kinds.iter().map(|kind| &kind.name).filter(|name| is_kind(lead) && !needs.contains(name));
+        let added = names.filter(|name| draws.index(name, 2) == 0);
+        plan.faults = Some(fault_list(needs.iter().chain(added)));
+        if !allowed.has_room(&needs, plan, seed) {
+            plan.faults = Some(fault_list(&needs));
+        }
+        // A short time limit can leave a lead without a fault. The next one then takes its turn.
+        if plan.time_limit.is_none() || (!needs.is_empty() && allowed.fits(plan, seed)) {
+            return;
+        }
     }
-    // In a very short test, it depends on the seed whether any fault fits.
-    if plan.time_limit.is_some() && !allowed.fits(plan, seed) {
-        plan.faults = Some(fault_list([]));
-    }
+    // If none of these fits either, the generator refuses the test.
+    plan.faults = Some(fault_list(&allowed.names_without_time_limit()));
 }
 
 /// Joins the names of faults into a value for `--faults`.
