@@ -31,6 +31,9 @@ const MAX_SPOILED_RUNS: u64 = 2 * MIN_RUNS;
 /// A machine is busier than in the baseline if the controller's delay exceeds the baseline's longest by this factor. It hardly varies when idle.
 const BUSIER_FACTOR: f64 = 1.1;
 
+/// The same for another machine, whose timers may be less precise even when it is idle.
+const OTHER_MACHINE_BUSIER_FACTOR: f64 = 2.0;
+
 /// What a gate compares its campaign with.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Expectations {
@@ -422,22 +425,31 @@ impl Comparison<'_> {
             }
         };
         let Some(mut change) = change else { return };
-        if change.decision == Decision::Regressed && quantity.depends_on_machine() && self.is_machine_busier()
-        {
-            change.decision = Decision::Suspected;
-            change.obstacle = Some(Obstacle::BusierMachine);
+        if change.decision == Decision::Regressed && quantity.depends_on_machine() {
+            self.confirm_in_calm_runs(quantity, &mut change);
         }
         let score = |run: &Row| quantity.measure(run).map_or(f64::MIN, |value| scale.transform.score(value));
         self.add_change(quantity.name().to_owned(), change, score);
     }
 
-    /// Returns true if, in most runs, the controller's timers fired later than in any run of the baseline.
-    fn is_machine_busier(&self) -> bool {
+    /// Turns a regression into a suspicion, unless it also shows in the runs whose machine was no busier than the baseline's.
+    fn confirm_in_calm_runs(&self, quantity: &Quantity, change: &mut Change) {
+        let factor = match self.basis {
+            // Both runs of a pair have the same load.
+            Basis::Base => return,
+            Basis::SameMachine => BUSIER_FACTOR,
+            Basis::OtherMachine => OTHER_MACHINE_BUSIER_FACTOR,
+        };
         let before_us = self.baseline.longest_controller_delay_us.or(self.baseline.controller_delay_us);
-        let Some(before_us) = before_us.filter(|_| self.basis == Basis::SameMachine) else { return false };
-        let delays_us = self.measured.rows().filter_map(controller_delay_us);
-        let busier = delays_us.filter(|delay_us| *delay_us as f64 > BUSIER_FACTOR * before_us as f64);
-        2 * busier.count() as u64 > self.measured.count()
+        let Some(limit_us) = before_us.map(|delay_us| (factor * delay_us as f64) as u64) else { return };
+        let calm = self.measured.filter(|run| controller_delay_us(run) <= Some(limit_us));
+        let may_confirm = match self.baseline.compare(quantity, &calm, self.basis).map(|calm| calm.decision) {
+            Some(Decision::Regressed) => return,
+            Some(Decision::Suspected | Decision::Undecided) => 2 * calm.count() >= self.measured.count(),
+            Some(Decision::Passed) | None => false,
+        };
+        change.decision = Decision::Suspected;
+        change.obstacle = (!may_confirm).then_some(Obstacle::BusierMachine);
     }
 }
 

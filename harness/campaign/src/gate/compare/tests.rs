@@ -375,6 +375,23 @@ fn a_worsening_on_a_busier_machine_neither_passes_nor_is_blamed_on_the_system() 
 }
 
 #[test]
+fn only_calm_runs_confirm_a_regression_on_any_machine() {
+    let before = |seed, _| with_delay(correct(seed, 0), 1_000);
+    for machine in [None, Some("another")] {
+        let verdict = |is_worse: &dyn Fn(u64) -> bool, is_busy: &dyn Fn(u64, usize) -> bool| {
+            let now = |seed, round| {
+                let run = with_availability(seed, if is_worse(seed) { 0.3 } else { 0.9 });
+                with_delay(run, if is_busy(seed, round) { 4_000 } else { 1_000 })
+            };
+            gate_on(machine, Engine::Native, &before, &now).0.verdict()
+        };
+        assert_eq!(verdict(&|_| true, &|_, _| true), Verdict::Unknown, "{machine:?}");
+        assert_eq!(verdict(&|seed| seed == 1, &|seed, _| seed == 1), Verdict::Unknown, "{machine:?}");
+        assert_eq!(verdict(&|_| true, &|_, round| round == 1), Verdict::Invalid, "{machine:?}");
+    }
+}
+
+#[test]
 fn a_large_worsening_on_an_overloaded_machine_is_unknown() {
     let before = |seed, _| with_delay(with_availability(seed, 0.9), 1_000);
     let now = |seed, _| with_delay(with_availability(seed, 0.3), 20_000);
