@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use ordalia_nemesis::{ClusterUnderTest, FaultKind, FaultSelection, FaultSelectionError, Schedule};
+use ordalia_nemesis::{
+    ClusterUnderTest, FaultKind, FaultRequest, FaultSelection, FaultSelectionError, RequestedFault, Schedule,
+};
 use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Concurrency, FailoverExpectation, TestPlan};
 
@@ -98,7 +100,11 @@ impl Generator<'_> {
 
         let has_explicit_limit = plan.time_limit.is_some();
         plan.time_limit = Some(fitting::time_limit(plan, &cluster, &selection));
-        let mut schedule = self.generate(plan, seed).map_err(|error| self.with_note(error))?;
+        let mut schedule = match self.generate(plan, seed) {
+            // Whether a sampled fault fits depends on the seed, and one seed must not end a batch.
+            Err(_) if self.is_sampled && has_explicit_limit => unmet_schedule(plan, seed, &selection),
+            generated => generated.map_err(|error| self.with_note(error))?,
+        };
         if !has_explicit_limit {
             schedule.tail_ms = Some(fitting::tail_ms(plan, &schedule));
         }
@@ -168,4 +174,12 @@ impl Generator<'_> {
             ..declared
         }
     }
+}
+
+/// Returns a schedule that requests the selected kinds but has no fault, so that its test cannot pass by itself.
+fn unmet_schedule(plan: &TestPlan, seed: u64, selection: &FaultSelection) -> Schedule {
+    let nodes = plan.nodes.expect("the caller has chosen the size of the cluster");
+    let faults = selection.kinds.keys().copied().map(RequestedFault::new).collect();
+    let request = Some(FaultRequest { faults, ..FaultRequest::default() });
+    Schedule { request, ..Schedule::new(nodes, Some(seed), Vec::new()) }
 }

@@ -192,8 +192,10 @@ fn a_time_limit_leaves_no_randomized_test_without_faults() {
             assert!(!test.settings().schedule.faults.is_empty(), "seed {seed} in {limit}");
         }
     }
-    let error = test("100ms", 0).err().expect("no fault fits").to_string();
-    assert!(error.contains("a longer time limit"), "{error}");
+    let too_short = test("100ms", 0).unwrap();
+    assert!(too_short.settings().schedule.faults.is_empty());
+    let required = Vec::from_iter(too_short.requirements().iter().map(|entry| entry.requirement.to_string()));
+    assert!(required.iter().any(|name| name == "kill with acknowledged data at risk"), "{required:?}");
 }
 
 #[test]

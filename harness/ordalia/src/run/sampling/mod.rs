@@ -250,8 +250,8 @@ fn sample_faults(plan: &mut TestPlan, allowed: &ToleratedFaults<'_>, seed: u64) 
             return;
         }
     }
-    // If none of these fits either, the generator refuses the test.
-    plan.faults = Some(fault_list(&allowed.names_without_time_limit()));
+    // No lead fits. The test still asks for a fault, so that it cannot pass without one.
+    plan.faults = Some(fault_list(allowed.names_without_time_limit().first()));
 }
 
 /// Joins the names of faults into a value for `--faults`.
