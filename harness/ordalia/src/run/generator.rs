@@ -13,7 +13,7 @@ use ordalia_store::plan::{Concurrency, FailoverExpectation, TestPlan};
 
 use super::cluster::Cluster;
 use super::rate::with_default_rate;
-use super::{check_schedule, convergence, fitting, random_schedule, wrong_faults};
+use super::{check_length, check_schedule, convergence, fitting, random_schedule, wrong_faults};
 use crate::Error;
 use crate::catalog::WorkloadDescriptor;
 use crate::script::Script;
@@ -100,9 +100,13 @@ impl Generator<'_> {
 
         let has_explicit_limit = plan.time_limit.is_some();
         plan.time_limit = Some(fitting::time_limit(plan, &cluster, &selection));
+        let nodes = plan.nodes.expect("the caller has chosen the size of the cluster");
         let mut schedule = match self.generate(plan, seed) {
-            // Whether a sampled fault fits depends on the seed, and one seed must not end a batch.
-            Err(_) if self.is_sampled && has_explicit_limit => unmet_schedule(plan, seed, &selection),
+            // Whether a short test has room for a sampled fault depends on the seed, and one seed must not end a batch.
+            Err(_) if self.is_sampled && has_explicit_limit => {
+                check_length(plan, nodes.into(), &selection)?;
+                unmet_schedule(nodes, seed, &selection)
+            }
             generated => generated.map_err(|error| self.with_note(error))?,
         };
         if !has_explicit_limit {
@@ -177,8 +181,7 @@ impl Generator<'_> {
 }
 
 /// Returns a schedule that requests the selected kinds but has no fault, so that its test cannot pass by itself.
-fn unmet_schedule(plan: &TestPlan, seed: u64, selection: &FaultSelection) -> Schedule {
-    let nodes = plan.nodes.expect("the caller has chosen the size of the cluster");
+fn unmet_schedule(nodes: u16, seed: u64, selection: &FaultSelection) -> Schedule {
     let faults = selection.kinds.keys().copied().map(RequestedFault::new).collect();
     let request = Some(FaultRequest { faults, ..FaultRequest::default() });
     Schedule { request, ..Schedule::new(nodes, Some(seed), Vec::new()) }

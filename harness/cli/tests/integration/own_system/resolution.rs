@@ -196,6 +196,8 @@ fn a_time_limit_leaves_no_randomized_test_without_faults() {
     assert!(too_short.settings().schedule.faults.is_empty());
     let required = Vec::from_iter(too_short.requirements().iter().map(|entry| entry.requirement.to_string()));
     assert!(required.iter().any(|name| name == "kill with acknowledged data at risk"), "{required:?}");
+    let too_long = test("1000h", 0).err().expect("the schedule would be too large").to_string();
+    assert!(too_long.contains("use a shorter time limit"), "{too_long}");
 }
 
 #[test]
