@@ -3,6 +3,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod budget;
 mod mute;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +22,7 @@ use ordalia_node::{
     NodeEventKind, NodeGroup, NodeId, NodeInfo, RecoveredState, StartError, Status, Topology, Value,
 };
 use ordalia_runner::target::Target;
-use ordalia_runner::{BuiltInTarget, NoopObserver, PANICKED, RunError, TestSettings, run_test};
+use ordalia_runner::{BuiltInTarget, NoopObserver, Observer, PANICKED, RunError, TestSettings, run_test};
 use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 use ordalia_store::record::{LinkTotals, NodeEventsInfo, RunDirectory, RunInfo, TargetSettings, read_json};
 use tokio::sync::watch;
@@ -175,6 +176,11 @@ fn main() -> ExitCode {
             a_controller_panic_stops_the_nodes_and_keeps_the_history,
         ),
         ("a_background_panic_aborts_the_test", a_background_panic_aborts_the_test),
+        ("budget::no_episode_begins_after_the_budget", budget::no_episode_begins_after_the_budget),
+        (
+            "budget::the_gap_before_a_skipped_episode_is_not_awaited",
+            budget::the_gap_before_a_skipped_episode_is_not_awaited,
+        ),
     ])
 }
 
@@ -345,9 +351,18 @@ fn try_run(
     workload: &dyn Workload,
     settings: &TestSettings,
 ) -> Result<RunDirectory, RunError> {
+    run_observed(target, workload, settings, &NoopObserver)
+}
+
+fn run_observed(
+    target: &dyn Target,
+    workload: &dyn Workload,
+    settings: &TestSettings,
+    observer: &dyn Observer,
+) -> Result<RunDirectory, RunError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
     let (_sender, interrupt) = watch::channel(false);
-    Ok(runtime.block_on(run_test(target, workload, settings, &NoopObserver, interrupt))?.directory)
+    Ok(runtime.block_on(run_test(target, workload, settings, observer, interrupt))?.directory)
 }
 
 fn check_node_events(directory: &RunDirectory) {

@@ -245,6 +245,14 @@ impl Nemesis {
         }
     }
 
+    /// Returns true if a fault is waiting for its stage to open.
+    ///
+    /// # Panics
+    /// Panics if the handle belongs to another nemesis.
+    pub fn awaits_stage(&self, handle: FaultHandle) -> bool {
+        self.faults[handle.0].is_held() && self.stages.is_closed_at(handle.0)
+    }
+
     /// Advances a fault at time `now_ns`.
     ///
     /// # Panics

@@ -64,6 +64,15 @@ impl Stages {
         self.0.binary_search_by_key(&position, |stage| stage.first).is_ok()
     }
 
+    /// True if the fault at this position belongs to a stage that has not opened.
+    pub(super) fn is_closed_at(&self, position: usize) -> bool {
+        self.index_of(position).is_some_and(|index| self.0[index].start_ms.is_none())
+    }
+
+    fn index_of(&self, position: usize) -> Option<usize> {
+        self.0.partition_point(|stage| stage.first <= position).checked_sub(1)
+    }
+
     /// Decides whether to release the held fault at `position`. Only a stage's first fault can open it; the others poll
     /// until it does.
     pub(super) fn decide(
@@ -74,8 +83,7 @@ impl Stages {
         input: &Input,
         poll_interval_ns: u64,
     ) -> Decision {
-        let stages_so_far = self.0.partition_point(|stage| stage.first <= position);
-        let index = stages_so_far.checked_sub(1).expect("a held fault belongs to a stage");
+        let index = self.index_of(position).expect("a held fault belongs to a stage");
         let is_next = index == 0 || self.0[index - 1].start_ms.is_some();
         let stage = &mut self.0[index];
         if let Some(start_ms) = stage.start_ms {

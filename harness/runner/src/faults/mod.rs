@@ -3,6 +3,7 @@
 //! All faults run concurrently in one task, and may overlap. A node killed by two faults restarts when both have ended,
 //! and changes to the same link are cumulative.
 
+mod budget;
 mod byzantine;
 mod calibration;
 mod crash_points;
@@ -30,6 +31,7 @@ use std::io;
 use std::pin::pin;
 use std::time::Duration;
 
+use budget::BudgetEnd;
 pub(crate) use calibration::Calibration;
 use crash_points::CrashPoints;
 pub(crate) use failover::AwaitedFailovers;
@@ -162,8 +164,9 @@ pub(crate) struct FaultInjector<'a> {
     pub session_limits: Option<SessionLimits>,
     /// Notified when a fault has waited in vain for the cluster to recover.
     pub missed_recovery: Notify,
-    /// Whether the budget is spent, so that no further stage begins.
-    pub is_out_of_time: Cell<bool>,
+    pub budget_end: BudgetEnd,
+    /// Whether any fault has begun.
+    has_injected: Cell<bool>,
     pub failovers: AwaitedFailovers,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
@@ -208,7 +211,8 @@ impl<'a> FaultInjector<'a> {
             has_failed: Cell::new(false),
             session_limits: None,
             missed_recovery: Notify::new(),
-            is_out_of_time: Cell::new(false),
+            budget_end: BudgetEnd::default(),
+            has_injected: Cell::new(false),
             failovers: AwaitedFailovers::default(),
             calibration: None,
             availability,
@@ -272,9 +276,8 @@ impl<'a> FaultInjector<'a> {
                 }
             }
             let has_timed_out = self.calibration.as_ref().is_some_and(Calibration::has_timed_out);
-            let is_too_late = turn == FaultStartTime::AfterEarlier && self.is_out_of_time.get();
             let has_failed = self.has_failed.get() || self.has_stuck_session();
-            if *stop.borrow() || has_timed_out || is_too_late || has_failed {
+            if *stop.borrow() || has_timed_out || has_failed {
                 break;
             }
             running.push(self.run_fault(fault, stop.clone()));
@@ -314,12 +317,15 @@ impl<'a> FaultInjector<'a> {
                 return Ok(());
             };
             let mut timer = pin!(sleep(wait));
+            let awaits_stage = self.nemesis.borrow().awaits_stage(fault);
             input = loop {
                 let reached = tokio::select! {
                     biased;
                     // The sender outlives this future, so `wait_for` returns only once `stop` is true.
                     _ = stop.wait_for(|stop| *stop) => break Input::Stop,
                     () = &mut timer => break Input::Alarm(alarm),
+                    // The stage may have opened meanwhile, so this only makes the fault look again.
+                    () = self.budget_end.wait(), if awaits_stage => break Input::Alarm(alarm),
                     Some(fired) = self.fired(listener.as_ref(), &mut events) => break fired,
                     Some(reached) = self.crash_points.next_stopped(id) => reached,
                 };
@@ -487,8 +493,8 @@ impl<'a> FaultInjector<'a> {
         let mut problem = None;
         let is_series = self.nemesis.borrow().is_series(fault);
         loop {
-            // The audit comes between two stages, so this stops only faults that have not begun.
-            if self.has_stuck_session() && !matches!(input, Input::Done(_)) {
+            // Both take effect between two stages, so this stops only faults that have not begun.
+            if (self.has_stuck_session() || self.is_too_late(fault)) && !matches!(input, Input::Done(_)) {
                 input = Input::Stop;
             }
             let Step { records, next } =
@@ -562,6 +568,7 @@ impl<'a> FaultInjector<'a> {
     /// Records that a fault is starting. The first call ends the baseline period, whose requests show how the healthy
     /// cluster behaves.
     fn note_fault(&self) {
+        self.has_injected.set(true);
         lock(&self.world.followers).freeze();
         if let Some(availability) = self.availability {
             availability.borrow_mut().note_fault();

@@ -65,8 +65,8 @@ pub trait Observer: Send + Sync {
         false
     }
 
-    /// Returns whether the budget of the test's batch is spent. A test whose faults determine its length then skips those that
-    /// still wait for a recovery, and goes on to its final phase.
+    /// Returns whether the budget of the test's batch is spent. A test whose faults determine its length then finishes the
+    /// episode in progress, and goes on to its final phase.
     fn is_out_of_time(&self) -> bool {
         false
     }
