@@ -1,14 +1,12 @@
 //! Makes the episode in progress the last one, once the budget of the test's batch is spent.
 //!
-//! That episode keeps its faults, its recovery and its audit. No further stage opens, and the load ends with the recovery.
+//! No further stage opens. The load keeps its whole tail, because that is the audit of the last episode: a session that hangs, or
+//! data that a node loses soon after its restart, shows only there.
 
 use std::cell::Cell;
-use std::future::pending;
-use std::time::Duration;
 
-use ordalia_history::nanos;
 use ordalia_nemesis::FaultHandle;
-use tokio::sync::{Notify, watch};
+use tokio::sync::Notify;
 
 use super::FaultInjector;
 
@@ -37,17 +35,5 @@ impl FaultInjector<'_> {
     /// Whether the budget has ended before the stage of this fault opened.
     pub(super) fn is_too_late(&self, fault: FaultHandle) -> bool {
         self.budget_end.has_come.get() && self.nemesis.borrow().awaits_stage(fault)
-    }
-
-    /// Waits until the budget is spent and the cluster has recovered from the faults, which must have ended just now. Without a
-    /// fault, the load is itself the episode, so this never returns.
-    pub(crate) async fn wait_for_late_recovery(&self, stop: &watch::Receiver<bool>) {
-        let healed_ns = nanos(self.start.elapsed());
-        if !self.has_injected.get() {
-            pending().await
-        }
-        self.budget_end.wait().await;
-        self.wait_for_recovery(Duration::MAX, stop).await;
-        self.audit_sessions(healed_ns).await;
     }
 }

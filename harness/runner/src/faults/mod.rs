@@ -165,8 +165,6 @@ pub(crate) struct FaultInjector<'a> {
     /// Notified when a fault has waited in vain for the cluster to recover.
     pub missed_recovery: Notify,
     pub budget_end: BudgetEnd,
-    /// Whether any fault has begun.
-    has_injected: Cell<bool>,
     pub failovers: AwaitedFailovers,
     /// Present during a calibration.
     pub calibration: Option<Calibration>,
@@ -212,7 +210,6 @@ impl<'a> FaultInjector<'a> {
             session_limits: None,
             missed_recovery: Notify::new(),
             budget_end: BudgetEnd::default(),
-            has_injected: Cell::new(false),
             failovers: AwaitedFailovers::default(),
             calibration: None,
             availability,
@@ -568,7 +565,6 @@ impl<'a> FaultInjector<'a> {
     /// Records that a fault is starting. The first call ends the baseline period, whose requests show how the healthy
     /// cluster behaves.
     fn note_fault(&self) {
-        self.has_injected.set(true);
         lock(&self.world.followers).freeze();
         if let Some(availability) = self.availability {
             availability.borrow_mut().note_fault();

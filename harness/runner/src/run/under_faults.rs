@@ -12,7 +12,7 @@ use ordalia_node::NodeGroup;
 use ordalia_store::plan::{Command, span};
 use ordalia_store::record::write_json;
 use tokio::sync::watch;
-use tokio::time::{interval, sleep};
+use tokio::time::{interval, timeout};
 
 use super::{Test, recording};
 use crate::faults::{AwaitedFailovers, Calibration, FaultInjector, SessionLimits};
@@ -39,7 +39,7 @@ struct Shutdown {
     end_load: watch::Sender<bool>,
     /// When an interactive command ended the load, if one did.
     user_end_ms: Cell<Option<u64>>,
-    /// When the load ended, if the tail that follows the last fault had ended it.
+    /// When the load ended, if it did so because the schedule's `tail_ms` had elapsed after the last fault.
     tail_end_ms: Cell<Option<u64>>,
     /// Why the load ended, if the system refused every write.
     refusal: Cell<Option<String>>,
@@ -240,19 +240,14 @@ impl Test<'_> {
             shutdown.end_load.send_replace(true);
             return Ok(());
         }
-        let stopped = shutdown.stop_faults.subscribe();
-        injector.wait_for_last_recovery(&stopped).await;
+        injector.wait_for_last_recovery(&shutdown.stop_faults.subscribe()).await;
         let Some(tail_ms) = self.schedule.tail_ms else { return Ok(()) };
 
-        let mut stop = stopped.clone();
-        tokio::select! {
-            biased;
-            _ = stop.wait_for(|is_stopped| *is_stopped) => return Ok(()),
-            () = sleep(Duration::from_millis(tail_ms)) => {}
-            () = Box::pin(injector.wait_for_late_recovery(&stopped)) => {}
+        let mut stop = shutdown.stop_faults.subscribe();
+        if timeout(Duration::from_millis(tail_ms), stop.wait_for(|is_stopped| *is_stopped)).await.is_err() {
+            shutdown.tail_end_ms.set(Some(injector.now_ms()));
+            shutdown.end_load.send_replace(true);
         }
-        shutdown.tail_end_ms.set(Some(injector.now_ms()));
-        shutdown.end_load.send_replace(true);
         Ok(())
     }
 

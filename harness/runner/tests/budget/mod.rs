@@ -13,6 +13,8 @@ use super::{Writes, run_observed, sensors, settings};
 /// Longer than the load can last.
 const NEVER_MS: u64 = 3_600_000;
 const TIME_LIMIT_MS: u64 = 30_000;
+/// Longer than a recovery.
+const TAIL_MS: u64 = 3_000;
 
 /// A budget that ends while the cluster recovers from its first fault.
 #[derive(Default)]
@@ -33,14 +35,14 @@ impl Observer for EndsInRecovery {
     }
 }
 
-/// Runs two episodes with a gap between them, and checks that the test ends with the first.
+/// Runs two episodes with a gap between them, and checks that the test ends with the first and a whole tail.
 fn assert_ends_with_first_episode(gap_ms: u64) {
     let results = tempfile::tempdir().unwrap();
     let mut settings = settings(results.path());
     let kill = |at_ms, node| TimedFault::new(at_ms, 600, Fault::kill(NodeId::new(node)));
     let wait = Some(WaitCondition::Recovery { limit_ms: NEVER_MS });
     let faults = vec![kill(0, 4), TimedFault { wait, ..kill(600 + gap_ms, 4) }, kill(600 + gap_ms, 3)];
-    settings.schedule = Schedule { tail_ms: Some(NEVER_MS), ..Schedule::new(4, None, faults) };
+    settings.schedule = Schedule { tail_ms: Some(TAIL_MS), ..Schedule::new(4, None, faults) };
     settings.plan.time_limit = Some(Duration::from_millis(TIME_LIMIT_MS));
     // A recovery then takes a second, which spans several reports of progress.
     settings.plan.recovery_time = Some(Duration::from_secs(8));
@@ -51,7 +53,7 @@ fn assert_ends_with_first_episode(gap_ms: u64) {
     let ids = records.lines().map(|line| serde_json::from_str::<FaultRecord>(line).unwrap().fault);
     assert_eq!(ids.max(), Some(0), "{records}");
     let info: RunInfo = read_json(&run.run_json(), "settings").unwrap();
-    assert!(info.load_ms.unwrap() < TIME_LIMIT_MS, "{:?}", info.load_ms);
+    assert!((600 + TAIL_MS..TIME_LIMIT_MS).contains(&info.load_ms.unwrap()), "{:?}", info.load_ms);
     assert_eq!(info.ended_early, None);
 }
 
