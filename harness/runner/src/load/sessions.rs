@@ -28,7 +28,7 @@ type Channel = (Thread, NodeId, &'static str);
 pub(crate) struct Sessions {
     /// When the latest request that each channel has served was invoked.
     served_ns: BTreeMap<Channel, u64>,
-    /// The channels that were served before, and now hang.
+    /// The channels that hang, although their node has served that operation before.
     hanging: BTreeMap<Channel, Hang>,
     /// Whether one of them has hung for so long that the remaining faults were left out.
     pub has_stopped_faults: bool,
@@ -59,7 +59,7 @@ impl Sessions {
             self.served_ns.insert(channel, job.invoked_ns);
         }
         let can_repeat = STATELESS_REQUESTS.contains(&job.request.kind());
-        if has_hung(job, is_handled, latency) && can_repeat && self.served_ns.contains_key(&channel) {
+        if has_hung(job, is_handled, latency) && can_repeat && self.has_served(job.node, job.op.f, 0) {
             invoked_ns.push(job.invoked_ns);
             self.hanging.insert(channel, Hang { job: job.clone(), invoked_ns, is_in_use });
         }
@@ -68,14 +68,18 @@ impl Sessions {
     /// Returns the most requests that have hung in one session since `since_ns`, while its node served that operation in
     /// another. It is 0 if such a session has not been tried since then, and `None` if there is no such session.
     pub(crate) fn hangs_since(&self, since_ns: u64) -> Option<usize> {
-        let is_served = |node, f| {
-            self.served_ns
-                .iter()
-                .any(|(other, served_ns)| (other.1, other.2) == (node, f) && *served_ns >= since_ns)
-        };
-        let suspects =
-            self.hanging.iter().filter(|((_, node, f), hang)| hang.is_in_use && is_served(*node, *f));
+        let suspects = self
+            .hanging
+            .iter()
+            .filter(|((_, node, f), hang)| hang.is_in_use && self.has_served(*node, f, since_ns));
         suspects.map(|(_, hang)| hang.invoked_ns.iter().filter(|time_ns| **time_ns >= since_ns).count()).max()
+    }
+
+    /// Whether a node has served an operation in any session since `since_ns`.
+    fn has_served(&self, node: NodeId, f: &str, since_ns: u64) -> bool {
+        self.served_ns
+            .iter()
+            .any(|(other, served_ns)| (other.1, other.2) == (node, f) && *served_ns >= since_ns)
     }
 }
 
@@ -132,5 +136,31 @@ impl Load<'_> {
 
     async fn serves_new_session(&self, job: &Job) -> bool {
         Reply::is_handled(&self.world.helper_client(job.node).call(&job.request, job.timeout).await)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_generator::Op;
+    use ordalia_node::Body;
+
+    use super::*;
+
+    #[test]
+    fn a_session_may_hang_from_its_first_write_if_its_node_serves_others() {
+        let write = |node| Job {
+            node: NodeId::new(node),
+            op: Op { f: "write", key: None, value: 1.into() },
+            request: Body::new(&serde_json::json!({"type": "write"})),
+            invoked_ns: 1,
+            timeout: 2 * MIN_HANG,
+        };
+        let mut sessions = Sessions::default();
+        sessions.note(0, &write(1), true, true, Duration::ZERO);
+
+        sessions.note(1, &write(2), true, false, MIN_HANG);
+        assert!(sessions.hanging.is_empty(), "n2 has never served a write");
+        sessions.note(2, &write(1), true, false, MIN_HANG);
+        assert_eq!(sessions.hangs_since(0), Some(1));
     }
 }
