@@ -224,9 +224,12 @@ impl<'a> EffectiveFaults<'a> {
                 .to_owned();
         }
         let Some(records) = self.records.get(&timed.id) else {
-            return "it had no effect, because the load phase ended before it could start; use a longer \
-                 --time-limit"
-                .to_owned();
+            // A search skips the episodes that its budget has no room for.
+            let may_be_skipped = self.run.info.plan.randomize && self.run.schedule.tail_ms.is_some();
+            let limit = if may_be_skipped { "--budget or --time-limit" } else { "--time-limit" };
+            return format!(
+                "it had no effect, because the load phase ended before it could start; use a longer {limit}"
+            );
         };
         let change = if self.run.schedule.seed.is_some() && timed.target_trigger().is_some() {
             "check that its trigger can fire, use a longer --time-limit, or omit it from --faults"
