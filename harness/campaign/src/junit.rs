@@ -52,7 +52,7 @@ impl TestCase {
         }
         if case.verdict != Verdict::Invalid {
             for unmet in unmet {
-                case.add_problem(Verdict::Unknown, "not tested", unmet);
+                case.add_problem(Verdict::Unknown, "not tested", unmet.trim_start_matches("not tested: "));
             }
         }
         case
@@ -100,5 +100,16 @@ impl CellSummary {
             case.add_problem(self.verdict, "the expected violation is missing", &why);
         }
         case
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unmet_requirement_is_introduced_once() {
+        let case = TestCase::of_runs("search", 1.0, &[], &["not tested: a failover".to_owned()]);
+        assert_eq!(case.details, "not tested: a failover");
     }
 }
