@@ -50,6 +50,12 @@ impl ResumeOptions<'_> {
         }
         let (journal, earlier) =
             BatchJournal::open(path, system.vouched_for(self.is_unchanged), self.fresh, limit)?;
+        if self.is_unchanged && earlier.was_finished {
+            note(
+                "the earlier tests had used up this budget, so they start from the beginning; next time, \
+                 use a larger --budget to continue",
+            );
+        }
         if let Some(stale) = earlier.discarded.as_ref().filter(|_| !self.fresh) {
             note(&discarded(stale));
         }

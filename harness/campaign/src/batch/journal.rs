@@ -60,6 +60,8 @@ pub struct Earlier<R = Row, X = ()> {
     pub recordings: Vec<Recording>,
     /// Why the journal was discarded, if it was.
     pub discarded: Option<StaleReason>,
+    /// Whether the batch starts over because it had used up its budget.
+    pub was_finished: bool,
     exhausted: Option<Duration>,
 }
 
@@ -71,6 +73,7 @@ impl<R, X: Default> Default for Earlier<R, X> {
             elapsed: Duration::ZERO,
             recordings: Vec::new(),
             discarded: None,
+            was_finished: false,
             exhausted: None,
         }
     }
@@ -138,7 +141,7 @@ impl<R: Serialize + DeserializeOwned, X: Serialize + DeserializeOwned + Default>
             }
             if fresh || earlier.exhausted.zip(limit).is_some_and(|(used, limit)| limit <= used) {
                 journal.remove()?;
-                earlier = Earlier::default();
+                earlier = Earlier { was_finished: !fresh, ..Earlier::default() };
             } else {
                 file = Some(journal);
             }

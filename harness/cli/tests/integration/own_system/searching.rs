@@ -167,7 +167,7 @@ fn a_search_that_has_found_nothing_goes_on_only_with_a_larger_budget() {
     expect_in(here, &format!("{command} 1s"), 0, "seed 0");
     expect_in(here, &format!("{command} 1500ms --resume"), 0, "resuming after 1 test");
     let said = expect_in(here, &format!("{command} 1500ms --resume"), 0, "seed 0");
-    assert!(!said.contains("resuming"), "{said}");
+    assert!(!said.contains("resuming") && said.contains("use a larger --budget to continue"), "{said}");
 }
 
 #[needs("python3")]
