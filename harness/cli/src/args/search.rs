@@ -62,6 +62,9 @@ pub(super) fn with_randomized_defaults(command: clap::Command) -> clap::Command 
     let no_fail_fast =
         "Continue after a violation until the budget is used up, and group the distinct findings";
     let command = command.mut_arg("no_fail_fast", |flag| flag.help(no_fail_fast).conflicts_with("on"));
+    let budget =
+        "Start no further test or episode after this much time, counted across --resume [default: 10m]";
+    let command = command.mut_arg("budget", |flag| flag.help(budget));
     command.mut_args(|flag| {
         let Some(setting) = Setting::find(flag.get_id().as_str()) else { return flag };
         let default = match setting.spec.name {
