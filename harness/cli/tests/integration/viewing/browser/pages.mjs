@@ -2,7 +2,8 @@
 // With SCREENSHOTS=DIRECTORY it also writes the pictures of the gallery.
 
 import { execSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { globSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { close, display, loading, open, press, problems, read, send } from "./chromium.mjs";
 import * as journeys from "./journeys.mjs";
 
@@ -101,5 +102,7 @@ for (const path of ["campaigns", "comparisons", `run?name=${hostile}`, `history?
 const directory = (pattern) => files.find((file) => pattern.test(file)).split("/").slice(1, -1).join("/");
 await check(`${server}files/${hostile}/report/space-time.html`, () => journeys.staleRead(server, a), false);
 await check(server, () => journeys.campaign(server, directory(/campaigns.*index/)));
-await check(server, () => journeys.comparison(server, directory(/comparisons\/[^/]+\/index/)));
+// The order of two comparisons' names depends on whether they began in the same second, and only one links to its runs.
+const [paired] = globSync("comparisons/[0-9]*/runs", { cwd: "results" });
+await check(server, () => journeys.comparison(server, dirname(paired)));
 close();
