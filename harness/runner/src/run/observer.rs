@@ -66,7 +66,7 @@ pub trait Observer: Send + Sync {
     }
 
     /// Returns whether the budget of the test's batch is spent. A test whose faults determine its length then finishes the
-    /// episode in progress, and goes on to its final phase.
+    /// episode in progress, and proceeds to its final phase.
     fn is_out_of_time(&self) -> bool {
         false
     }
